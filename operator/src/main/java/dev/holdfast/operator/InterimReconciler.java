@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.lock.HolderSweep;
+import dev.holdfast.operator.lock.EndpointSync;
 import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Duration;
@@ -28,13 +28,13 @@ final class InterimReconciler implements AutoCloseable {
 
     private final Supplier<@Nullable Lease> leaseReader;
     private final LeaderLiveness leaderLiveness;
-    private final Supplier<HolderSweep> endpointSyncFactory;
+    private final Supplier<EndpointSync> endpointSyncFactory;
     private final BooleanSupplier canRoute;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeLost = true;
     /** The task that updates Services and labels. Null while a leader does that work. */
-    private @Nullable HolderSweep endpointSync;
+    private @Nullable EndpointSync endpointSync;
 
     /**
      * Creates the reconciler without starting it.
@@ -42,7 +42,7 @@ final class InterimReconciler implements AutoCloseable {
      * @param leaseReader reads the operator's Lease from the API server
      * @param endpointSyncFactory creates the task that updates Services and labels from the filled caches
      */
-    InterimReconciler(Supplier<@Nullable Lease> leaseReader, String identity, Supplier<HolderSweep> endpointSyncFactory, BooleanSupplier canRoute) {
+    InterimReconciler(Supplier<@Nullable Lease> leaseReader, String identity, Supplier<EndpointSync> endpointSyncFactory, BooleanSupplier canRoute) {
         this.leaseReader = leaseReader;
         this.leaderLiveness = new LeaderLiveness(identity);
         this.endpointSyncFactory = endpointSyncFactory;
@@ -91,7 +91,7 @@ final class InterimReconciler implements AutoCloseable {
     }
 
     private void syncEndpointsFor(Duration duration) throws InterruptedException {
-        HolderSweep running = endpointSync;
+        EndpointSync running = endpointSync;
         if (running == null) {
             log.info(
                     "no leading replica of the operator shows the holders of locks, so this replica shows them meanwhile");
@@ -101,7 +101,7 @@ final class InterimReconciler implements AutoCloseable {
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < duration.toNanos()) {
             // Back off after a failure, so that a failing API server does not get the same requests ten times a second.
-            boolean hasFailed = canRoute.getAsBoolean() && !running.showChanges();
+            boolean hasFailed = canRoute.getAsBoolean() && !running.syncEndpoints();
             Thread.sleep(hasFailed ? LEASE_POLL_INTERVAL : SYNC_INTERVAL);
         }
     }

@@ -97,17 +97,17 @@ final class OperatorMetrics {
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithoutWorker() : 0);
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countLocksWithoutWorker() : 0);
         registerCountGauge(
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithUnguardedPods() : 0);
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countLocksWithUnguardedPods() : 0);
         registerCountGauge(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.podsWithoutSidecar() : 0);
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countPodsWithoutSidecar() : 0);
         registerFaultGauge(
                 "holdfast.lock.not.ready",
                 "1 for a lock that is not Ready",

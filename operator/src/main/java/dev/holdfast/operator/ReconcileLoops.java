@@ -8,7 +8,7 @@ import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
 import dev.holdfast.operator.api.Poller;
-import dev.holdfast.operator.lock.HolderSweep;
+import dev.holdfast.operator.lock.EndpointSync;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
@@ -283,8 +283,8 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /** Creates the task that updates the holders' Services and labels while no loops run. Requires filled caches. */
-    HolderSweep newEndpointSync() {
-        return new HolderSweep(lockController, lockReconciler);
+    EndpointSync newEndpointSync() {
+        return new EndpointSync(lockController, lockReconciler);
     }
 
     /**

@@ -102,7 +102,7 @@ class RoutingByRedisTest {
             leader.close();
             ReconcileLoops standby = replica(new Interceptor() {});
             standby.fillCaches();
-            assertThat(standby.newEndpointSync().showChanges()).isTrue();
+            assertThat(standby.newEndpointSync().syncEndpoints()).isTrue();
             assertTraffic(1, 2);
 
             standby.startReconciling();

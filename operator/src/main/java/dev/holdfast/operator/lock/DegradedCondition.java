@@ -38,16 +38,16 @@ import java.util.stream.Stream;
  * @param pods the value of {@code status.degradedPods}
  */
 record DegradedCondition(String reason, String message, List<String> pods) {
-    private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
-    private static final String NOT_REPORTING = "PodNotReporting";
+    private static final String REASON_RUNS_WITHOUT_LOCK = "RunsWithoutLock";
+    private static final String REASON_POD_NOT_REPORTING = "PodNotReporting";
 
     /**
      * The start of the {@code PodNotReporting} message; pod names follow, up to the next semicolon. Do not change the
      * wording, because version 0.0.6 of the operator and the plugin parses it.
      */
-    private static final String RESTART = "Redis contradicts what these pods report: ";
+    private static final String NOT_REPORTING_MESSAGE_PREFIX = "Redis contradicts what these pods report: ";
 
-    private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
+    private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
     DegradedCondition {
         pods = pods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
@@ -65,9 +65,9 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
         List<String> withoutLock = pods.living().stream()
-                .filter(pod -> SuspendedCondition.keepsItsLocks(pod)
+                .filter(pod -> SuspendedCondition.mustKeepLocks(pod)
                         && pod.getMetadata().getDeletionTimestamp() == null)
-                .filter(pod -> containers(pod).anyMatch(LockHolders::runs)
+                .filter(pod -> whenHeldContainerStatuses(pod).anyMatch(LockHolders::runs)
                         && !pods.pods().contains(pod))
                 .map(pod -> pod.getMetadata().getName())
                 .filter(name -> !pods.silent().contains(name))
@@ -75,33 +75,33 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .toList();
         if (!withoutLock.isEmpty()) {
             return Optional.of(new DegradedCondition(
-                    RUNS_WITHOUT_LOCK,
+                    REASON_RUNS_WITHOUT_LOCK,
                     "these pods have holdfast.dev/start: WhenHeld, and run without the lock: "
-                            + ShardStatus.some(withoutLock)
+                            + ShardStatus.joinAbbreviated(withoutLock)
                             + "; delete them, unless their application asks its sidecar before it works",
                     withoutLock));
         }
-        return notReporting(pods)
-                .or(() -> holderNotRunning(pods))
-                .or(() -> withoutWorker(pods))
+        return detectPodsNotReporting(pods)
+                .or(() -> detectHolderNotRunning(pods))
+                .or(() -> detectHolderWithoutWorker(pods))
                 .or(() -> outage.map(Outage::condition))
-                .or(() -> withoutGate(spec, pods));
+                .or(() -> detectMissingReadinessGate(spec, pods));
     }
 
     /**
      * Creates a condition for a problem of a holder. Do not change the format of the message, because released versions
      * of the plugin parse the pod and the problem from it.
      */
-    static DegradedCondition ofHolder(String reason, Pod holder, String fault) {
+    static DegradedCondition ofHolder(String reason, Pod holder, String problem) {
         String name = holder.getMetadata().getName();
-        return new DegradedCondition(reason, "pod " + name + " holds the lock, but " + fault, List.of(name));
+        return new DegradedCondition(reason, "pod " + name + " holds the lock, but " + problem, List.of(name));
     }
 
     /**
      * Reports the pods that lack the lock's readiness gate. They need a restart, because a pod's readiness gates are
      * immutable.
      */
-    private static Optional<DegradedCondition> withoutGate(DistributedLockSpec spec, LockHolders pods) {
+    private static Optional<DegradedCondition> detectMissingReadinessGate(DistributedLockSpec spec, LockHolders pods) {
         if (spec.exposure().readinessGate() != ReadinessGate.Holder) {
             return Optional.empty();
         }
@@ -116,7 +116,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 : Optional.of(new DegradedCondition(
                         "ReadinessGateMissing",
                         "these pods lack the readiness gate, so they get traffic even without the lock: "
-                                + ShardStatus.some(names)
+                                + ShardStatus.joinAbbreviated(names)
                                 + "; restart their workload, because only new pods get the gate",
                         names));
     }
@@ -125,26 +125,26 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * Reports the pods whose reports Redis contradicts. This is the only reason for which a lock with shards can be
      * degraded.
      */
-    static Optional<DegradedCondition> notReporting(LockHolders pods) {
+    static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
         return Optional.of(pods.notReporting())
                 .filter(names -> !names.isEmpty())
                 .map(names -> new DegradedCondition(
-                        NOT_REPORTING,
-                        RESTART + ShardStatus.some(names)
+                        REASON_POD_NOT_REPORTING,
+                        NOT_REPORTING_MESSAGE_PREFIX + ShardStatus.joinAbbreviated(names)
                                 + "; their sidecars cannot update them, because they cannot reach the API server, or because their"
                                 + " ServiceAccount was created again; check the network, or restart these pods",
                         names));
     }
 
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
-    static Set<String> namedAsNotReporting(DistributedLock lock) {
+    static Set<String> podsListedAsNotReporting(DistributedLock lock) {
         DistributedLockStatus status = lock.getStatus();
         if (status == null) {
             return Set.of();
         }
         List<String> listed = status.degradedPods();
         return status.conditions().stream()
-                .filter(condition -> NOT_REPORTING.equals(condition.getReason()))
+                .filter(condition -> REASON_POD_NOT_REPORTING.equals(condition.getReason()))
                 .flatMap(condition -> listed == null ? namesInMessage(condition.getMessage()) : listed.stream())
                 .collect(Collectors.toSet());
     }
@@ -154,8 +154,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * {@code degradedPods} and whose CRD prunes that field.
      */
     private static Stream<String> namesInMessage(String message) {
-        return message.startsWith(RESTART)
-                ? Stream.of(message.substring(RESTART.length())
+        return message.startsWith(NOT_REPORTING_MESSAGE_PREFIX)
+                ? Stream.of(message.substring(NOT_REPORTING_MESSAGE_PREFIX.length())
                         .split(";| and ", 2)[0]
                         .split(", ", -1))
                 : Stream.empty();
@@ -166,29 +166,29 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      *
      * @param lock the lock with its previous status
      */
-    void announce(EventRecorder events, DistributedLock lock) {
+    void recordEventIfNewPods(EventRecorder events, DistributedLock lock) {
         // Compare only the pods that the message names. If the CRD prunes degradedPods, the others would always seem
         // new.
-        if (reason.equals(NOT_REPORTING)
-                && !pods.stream().limit(ShardStatus.NAMED).allMatch(namedAsNotReporting(lock)::contains)) {
+        if (reason.equals(REASON_POD_NOT_REPORTING)
+                && !pods.stream().limit(ShardStatus.MAX_LISTED_PODS).allMatch(podsListedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }
 
-    private static Optional<DegradedCondition> holderNotRunning(LockHolders pods) {
+    private static Optional<DegradedCondition> detectHolderNotRunning(LockHolders pods) {
         return pods.pods().stream()
-                .flatMap(pod -> containers(pod)
-                        .flatMap(container -> failure(container).stream())
+                .flatMap(pod -> whenHeldContainerStatuses(pod)
+                        .flatMap(container -> describeContainerFailure(container).stream())
                         .map(failure -> ofHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
     }
 
-    static boolean showsPodsWithoutLock(DistributedLock lock) {
-        return isShown(lock, Set.of(RUNS_WITHOUT_LOCK));
+    static boolean statusShowsPodsWithoutLock(DistributedLock lock) {
+        return statusHasAnyReason(lock, Set.of(REASON_RUNS_WITHOUT_LOCK));
     }
 
     /** Whether the lock's status has one of these reasons. */
-    static boolean isShown(DistributedLock lock, Set<String> reasons) {
+    static boolean statusHasAnyReason(DistributedLock lock, Set<String> reasons) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.conditions()))
                 .flatMap(List::stream)
@@ -197,7 +197,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .anyMatch(reasons::contains);
     }
 
-    private static Optional<DegradedCondition> withoutWorker(LockHolders pods) {
+    private static Optional<DegradedCondition> detectHolderWithoutWorker(LockHolders pods) {
         return pods.pods().stream()
                 .filter(pod -> LockHolders.lacksWorker(pods.lock(), pod))
                 .findFirst()
@@ -212,7 +212,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * The container statuses of a pod with {@code WhenHeld}. Empty for any other pod, which hands the lock over by
      * itself if its application fails.
      */
-    private static Stream<ContainerStatus> containers(Pod pod) {
+    private static Stream<ContainerStatus> whenHeldContainerStatuses(Pod pod) {
         boolean startsWhenHeld =
                 Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION));
         return Stream.ofNullable(pod.getStatus())
@@ -220,13 +220,13 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .flatMap(status -> status.getContainerStatuses().stream());
     }
 
-    private static Optional<String> failure(ContainerStatus container) {
+    private static Optional<String> describeContainerFailure(ContainerStatus container) {
         Optional<ContainerState> state = Optional.ofNullable(container.getState());
         boolean hasEndedAgain = state.map(ContainerState::getTerminated).isPresent()
                 && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0;
         return state.map(ContainerState::getWaiting)
                 .map(ContainerStateWaiting::getReason)
-                .filter(reason -> !STARTING.contains(reason))
+                .filter(reason -> !CONTAINER_STARTING_REASONS.contains(reason))
                 .map(reason -> "waits: " + reason)
                 .or(() -> Optional.of("has ended again").filter(_ -> hasEndedAgain))
                 .map(what -> "its container " + container.getName() + ' ' + what);

@@ -17,12 +17,12 @@ record HolderStatus(
         DistributedLock lock,
         LockHolders pods,
         AcrossClusters across,
-        Suspension.Shown pause,
+        PauseController.PauseStatus pauseStatus,
         Optional<PreferredCondition> preferred,
         Optional<DegradedCondition> degraded)
-        implements ModeStatus {
+        implements ModeSpecificStatus {
 
-    private static final int NAMED = 5;
+    private static final int MAX_LISTED_PODS = 5;
 
     @Override
     public List<Holder> holders() {
@@ -42,22 +42,22 @@ record HolderStatus(
     }
 
     @Override
-    public String heldBy(List<Holder> everywhere) {
-        String named = everywhere.stream().limit(NAMED).map(Holder::pod).collect(joining(","));
-        return everywhere.size() > NAMED ? named + " and " + (everywhere.size() - NAMED) + " more" : named;
+    public String formatHeldBy(List<Holder> everywhere) {
+        String named = everywhere.stream().limit(MAX_LISTED_PODS).map(Holder::pod).collect(joining(","));
+        return everywhere.size() > MAX_LISTED_PODS ? named + " and " + (everywhere.size() - MAX_LISTED_PODS) + " more" : named;
     }
 
     @Override
-    public void describeHolders(Conditions conditions) {
+    public void setHolderConditions(Conditions conditions) {
         Optional<Holder> elsewhere = across.elsewhere().flatMap(AcrossClusters::withFullName);
         if (elsewhere.isPresent()) {
-            conditions.set("Held", false, "HeldInAnotherCluster", holds(elsewhere.get()));
+            conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
         } else if (pods.holds().isEmpty()) {
             conditions.set("Held", false, "NotHeld", whyNotHeld());
         } else {
             String slots = pods.holds().size() + " of " + lock.getSpec().holders() + " slots are held";
             conditions.set(
-                    "Held", true, "Held", hasSlots() ? slots : holds(holders().getFirst()));
+                    "Held", true, "Held", hasSlots() ? slots : describeHolder(holders().getFirst()));
         }
         preferred.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
@@ -67,11 +67,11 @@ record HolderStatus(
     }
 
     @Override
-    public void beforeWrite(EventRecorder events, Moved moved) {
-        moved.acquired()
+    public void beforeWrite(EventRecorder events, HolderChanges holderChanges) {
+        holderChanges.acquired()
                 .forEach(
-                        holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), holds(holder)));
-        moved.released()
+                        holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), describeHolder(holder)));
+        holderChanges.released()
                 .forEach(holder -> events.normal(
                         lock,
                         "Released",
@@ -80,11 +80,11 @@ record HolderStatus(
     }
 
     @Override
-    public void afterWrite(EventRecorder events, Moved moved) {
-        degraded.ifPresent(it -> it.announce(events, lock));
+    public void afterWrite(EventRecorder events, HolderChanges holderChanges) {
+        degraded.ifPresent(it -> it.recordEventIfNewPods(events, lock));
     }
 
-    private static String holds(Holder holder) {
+    private static String describeHolder(Holder holder) {
         return holder.pod() + " holds " + (holder.slot() == null ? "" : "slot " + holder.slot() + ' ')
                 + "with fencing token " + holder.fencingToken();
     }

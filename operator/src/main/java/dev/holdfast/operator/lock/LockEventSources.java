@@ -37,38 +37,38 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockEventSources {
 
-    final CordonedMachines cordoned;
-    final ClaimCheck claims;
-    final EndedPods ended = new EndedPods();
-    private final NodeSetSettings nodeSets;
-    private final NodeSetChoice choice;
+    final CordonedMachines cordonedNodes;
+    final ClaimVerifier claimVerifier;
+    final EndedPods terminatedPodLeases = new EndedPods();
+    private final NodeSetSettings nodeSetSettings;
+    private final NodeSetSelector nodeSetSelector;
     private final SharedSets sharedSets;
 
     /** The informer for pods with an injected sidecar. Null before {@link #prepare}. */
-    private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
+    private volatile @Nullable InformerEventSource<Pod, DistributedLock> podInformer;
 
-    private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> knownSets;
-    private volatile @Nullable EventSourceContext<DistributedLock> prepared;
+    private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> nodeSetInformer;
+    private volatile @Nullable EventSourceContext<DistributedLock> preparedContext;
 
     LockEventSources(
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
             NodeSetSettings nodeSets,
-            NodeSetChoice choice,
+            NodeSetSelector nodeSetSelector,
             SharedSets sharedSets,
-            NodeBars nodes) {
-        this.claims = new ClaimCheck(
-                nodes,
+            NodeBars lockAdmin) {
+        this.claimVerifier = new ClaimVerifier(
+                lockAdmin,
                 nanoClock,
-                lock -> Objects.requireNonNull(prepared)
+                lock -> Objects.requireNonNull(preparedContext)
                         .getPrimaryCache()
                         .get(lock)
                         .isPresent(),
                 set -> nodeSets().get(set));
-        this.cordoned = new CordonedMachines(client, wallClock, nanoClock, this::locksOnMachine);
-        this.nodeSets = nodeSets;
-        this.choice = choice;
+        this.cordonedNodes = new CordonedMachines(client, wallClock, nanoClock, this::locksOnKubernetesNode);
+        this.nodeSetSettings = nodeSets;
+        this.nodeSetSelector = nodeSetSelector;
         this.sharedSets = sharedSets;
     }
 
@@ -80,48 +80,48 @@ final class LockEventSources {
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
                         // Record terminating pods here, because they are deleted before a reconciliation could see
                         // them.
-                        .withOnUpdateFilter((now, before) -> {
-                            ended.onUpdate(before, now);
+                        .withOnUpdateFilter((updated, before) -> {
+                            terminatedPodLeases.onUpdate(before, updated);
                             return true;
                         })
                         .build(),
                 context);
-        injectedPods = pods;
+        podInformer = pods;
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
-                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
+                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSetSettings.watched(informer.getNamespaces());
         InformerEventSource<RedisNodeSet, DistributedLock> sets = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
-                        .withSecondaryToPrimaryMapper(set -> locksOn(set, context))
-                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(choice.nodeSetOf(lock)))
+                        .withSecondaryToPrimaryMapper(set -> locksAffectedByNodeSet(set, context))
+                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetOf(lock)))
                         .build(),
                 context);
-        knownSets = sets;
-        prepared = context;
+        nodeSetInformer = sets;
+        preparedContext = context;
         SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
         sharedSets.serve(new LockNotes(
                 namespace -> context.getPrimaryCache().list(namespace, _ -> true),
                 namespace -> pods.list(namespace, _ -> true),
                 otherClusters::propagateEvent));
 
-        return List.of(pods, cordoned, sets, otherClusters, claims);
+        return List.of(pods, cordonedNodes, sets, otherClusters, claimVerifier);
     }
 
     /** The cache of node sets. Call it only after {@link #prepare}. */
     ResourceCache<RedisNodeSet> nodeSets() {
-        return Objects.requireNonNull(knownSets);
+        return Objects.requireNonNull(nodeSetInformer);
     }
 
     Stream<Pod> pods() {
-        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        InformerEventSource<Pod, DistributedLock> cache = podInformer;
         return cache == null || !cache.isRunning() ? Stream.empty() : cache.list();
     }
 
     /** The cached pods that name this lock; none until the cache has synced. */
     List<Pod> podsOf(String namespace, String lock) {
-        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        InformerEventSource<Pod, DistributedLock> cache = podInformer;
         return cache == null || !cache.isRunning()
                 ? List.of()
                 : cache.list(namespace, pod -> LockHolders.locksOf(pod).contains(lock))
@@ -133,19 +133,19 @@ final class LockEventSources {
      * that condition may show a different reason.
      */
     boolean hasHolderWithoutWorker(DistributedLock lock) {
-        InformerEventSource<Pod, DistributedLock> cache = injectedPods;
+        InformerEventSource<Pod, DistributedLock> cache = podInformer;
         if (cache == null || !cache.isRunning() || lock.getStatus() == null) {
             return false;
         }
-        return LockStatus.holders(lock.getStatus()).stream()
+        return LockStatusWriter.holders(lock.getStatus()).stream()
                 .flatMap(holder -> cache
                         .get(new ResourceID(holder.pod(), lock.getMetadata().getNamespace()))
                         .stream())
                 .anyMatch(pod -> LockHolders.lacksWorker(lock.getMetadata().getName(), pod));
     }
 
-    private Stream<ResourceID> locksOnMachine(String machine) {
-        return pods().filter(pod -> machine.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
+    private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {
+        return pods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {
@@ -154,10 +154,10 @@ final class LockEventSources {
                 .collect(Collectors.toSet());
     }
 
-    private Set<ResourceID> locksOn(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
+    private Set<ResourceID> locksAffectedByNodeSet(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
         boolean isShared = !NodeSetNames.sharingClusters(set).isEmpty();
         return context.getPrimaryCache()
-                .list(lock -> choice.nodeSetOf(lock).equals(ResourceID.fromResource(set))
+                .list(lock -> nodeSetSelector.nodeSetOf(lock).equals(ResourceID.fromResource(set))
                         || (isShared
                                 && lock.getMetadata()
                                         .getNamespace()

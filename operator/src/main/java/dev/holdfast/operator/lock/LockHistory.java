@@ -19,91 +19,91 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockHistory {
 
-    private final List<Turn> turns;
-    private final List<Holder> known;
-    private final TurnEnds ends;
+    private final List<Turn> terms;
+    private final List<Holder> previousHolders;
+    private final TermEndReasons endReasons;
 
-    private LockHistory(List<Turn> before, List<Holder> known, TurnEnds ends) {
-        this.turns = new ArrayList<>(before);
-        this.known = known;
-        this.ends = ends;
+    private LockHistory(List<Turn> before, List<Holder> previousHolders, TermEndReasons endReasons) {
+        this.terms = new ArrayList<>(before);
+        this.previousHolders = previousHolders;
+        this.endReasons = endReasons;
     }
 
     /**
      * Computes the history for the next status.
      *
      * @param before the history in the previous status
-     * @param known the holders in the previous status
+     * @param previousHolders the holders in the previous status
      * @param holders the current holders
      */
-    static List<Turn> next(List<Turn> before, List<Holder> known, List<Holder> holders, TurnEnds ends) {
-        LockHistory history = new LockHistory(before, known, ends);
+    static List<Turn> next(List<Turn> before, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
+        LockHistory history = new LockHistory(before, previousHolders, endReasons);
         if (before.isEmpty()) {
-            history.begin(known); // An older operator writes holders, but no history.
+            history.startTerms(previousHolders); // An older operator writes holders, but no history.
         }
-        history.begin(holders);
-        history.end(holders);
-        history.shorten();
-        return List.copyOf(history.turns);
+        history.startTerms(holders);
+        history.endTerms(holders);
+        history.trim();
+        return List.copyOf(history.terms);
     }
 
     /**
      * The holders whose lease no earlier status has shown. Leases are compared by token, because a sidecar that resumes
      * a lease reports a new time but the same token. See {@link #next} for the parameters.
      */
-    static List<Holder> acquisitions(List<Turn> before, List<Holder> known, List<Holder> holders) {
+    static List<Holder> acquisitions(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
-                .filter(now -> known.stream().noneMatch(old -> isOf(now, running(old, ""))))
-                .filter(now -> !isRecorded(now, before))
+                .filter(current -> previousHolders.stream().noneMatch(old -> isTermOf(current, runningTerm(old, ""))))
+                .filter(current -> !isRecorded(current, before))
                 .toList();
     }
 
     /** Whether the history has a term for this holder's lease. The token 0 means unknown, and never matches. */
-    private static boolean isRecorded(Holder holder, List<Turn> turns) {
-        return holder.fencingToken() != 0 && turns.stream().anyMatch(turn -> isOf(holder, turn));
+    private static boolean isRecorded(Holder holder, List<Turn> terms) {
+        return holder.fencingToken() != 0 && terms.stream().anyMatch(term -> isTermOf(holder, term));
     }
 
-    private void begin(List<Holder> holders) {
-        int slots = ends.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
+    private void startTerms(List<Holder> holders) {
+        int slots = endReasons.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
         holders.stream()
                 // Skip out-of-range slots, because a pod can report any slot number.
-                .filter(holder -> slot(holder.slot()) < slots)
-                .sorted(Comparator.comparing(holder -> ends.time(holder.since())))
-                .forEach(this::begin);
+                .filter(holder -> slotOrZero(holder.slot()) < slots)
+                .sorted(Comparator.comparing(holder -> endReasons.parseTimeOrNow(holder.since())))
+                .forEach(this::startTerms);
     }
 
-    private void begin(Holder holder) {
-        int last = lastIn(slot(holder.slot()));
-        if (last >= 0 && isOf(holder, turns.get(last))) {
+    private void startTerms(Holder holder) {
+        int last = lastTermIndexInSlot(slotOrZero(holder.slot()));
+        if (last >= 0 && isTermOf(holder, terms.get(last))) {
             // The term continues. It may have appeared to end before a restarted sidecar resumed the lease.
-            turns.set(last, running(holder, turns.get(last).since()));
+            terms.set(last, runningTerm(holder, terms.get(last).since()));
             return;
         }
-        if (isRecorded(holder, turns)) {
+        if (isRecorded(holder, terms)) {
             return; // The stale condition of a former holder, visible now that its successor is gone.
         }
-        Instant since = ends.time(holder.since());
+        Instant since = endReasons.parseTimeOrNow(holder.since());
         if (last >= 0) {
-            Turn previous = turns.get(last);
+            Turn previous = terms.get(last);
             if (previous.ended() == null) {
-                previous = ends.end(previous, holderOf(previous), Optional.of(since));
-                turns.set(last, previous);
+                previous = endReasons.endTerm(previous, holderOf(previous), Optional.of(since));
+                terms.set(last, previous);
             }
             // The terms of a slot must not overlap, even if the clocks of two Kubernetes nodes differ.
-            Instant free = ends.time(previous.until());
+            Instant free = endReasons.parseTimeOrNow(previous.until());
             since = since.isBefore(free) ? free : since;
         }
-        turns.add(running(holder, since.toString()));
+        terms.add(runningTerm(holder, since.toString()));
     }
 
-    private void end(List<Holder> holders) {
-        turns.replaceAll(turn -> {
-            if (turn.ended() != null) {
-                return ends.correct(turn);
+    private void endTerms(List<Holder> holders) {
+        terms.replaceAll(term -> {
+            if (term.ended() != null) {
+                return endReasons.reviseIfReleaseReported(term);
             }
-            return holders.stream().anyMatch(holder -> isOf(holder, turn))
-                    ? turn
-                    : ends.end(turn, holderOf(turn), Optional.empty());
+            return holders.stream().anyMatch(holder -> isTermOf(holder, term))
+                    ? term
+                    : endReasons.endTerm(term, holderOf(term), Optional.empty());
         });
     }
 
@@ -112,39 +112,39 @@ final class LockHistory {
      * began long ago may have only just ended. A term that Redis contradicted is kept while its pod still claims it,
      * because it is the record that refutes the claim; its slot has no running term then.
      */
-    private void shorten() {
-        List<Turn> ended = turns.stream()
-                .filter(turn -> turn.ended() != null && !ends.isContradicted(turn))
-                .sorted(Comparator.comparing(turn -> ends.time(turn.until())))
+    private void trim() {
+        List<Turn> ended = terms.stream()
+                .filter(term -> term.ended() != null && !endReasons.isContradicted(term))
+                .sorted(Comparator.comparing(term -> endReasons.parseTimeOrNow(term.until())))
                 .toList();
-        int kept = ends.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;
-        int surplus = Math.min(turns.size() - DistributedLockStatus.TURNS, ended.size() - kept);
-        ended.stream().limit(Math.max(0, surplus)).forEach(turns::remove);
+        int kept = endReasons.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;
+        int surplus = Math.min(terms.size() - DistributedLockStatus.TURNS, ended.size() - kept);
+        ended.stream().limit(Math.max(0, surplus)).forEach(terms::remove);
     }
 
-    private int lastIn(int slot) {
-        int index = turns.size() - 1;
-        while (index >= 0 && slot(turns.get(index).slot()) != slot) {
+    private int lastTermIndexInSlot(int slot) {
+        int index = terms.size() - 1;
+        while (index >= 0 && slotOrZero(terms.get(index).slot()) != slot) {
             index--;
         }
         return index;
     }
 
-    private Optional<Holder> holderOf(Turn turn) {
-        return known.stream().filter(holder -> isOf(holder, turn)).findAny();
+    private Optional<Holder> holderOf(Turn term) {
+        return previousHolders.stream().filter(holder -> isTermOf(holder, term)).findAny();
     }
 
-    private static Turn running(Holder holder, String since) {
+    private static Turn runningTerm(Holder holder, String since) {
         return new Turn(holder.pod(), holder.slot(), holder.fencingToken(), since, null, null, null);
     }
 
-    private static boolean isOf(Holder holder, Turn turn) {
-        return turn.pod().equals(holder.pod())
-                && turn.fencingToken() == holder.fencingToken()
-                && slot(turn.slot()) == slot(holder.slot());
+    private static boolean isTermOf(Holder holder, Turn term) {
+        return term.pod().equals(holder.pod())
+                && term.fencingToken() == holder.fencingToken()
+                && slotOrZero(term.slot()) == slotOrZero(holder.slot());
     }
 
-    static int slot(@Nullable Integer slot) {
+    static int slotOrZero(@Nullable Integer slot) {
         return Objects.requireNonNullElse(slot, 0);
     }
 }

@@ -54,11 +54,11 @@ import java.util.stream.Stream;
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
-    private final LockEventSources sources;
-    private final ResourceCounter<DistributedLock> withoutWorker;
-    private final ResourceCounter<DistributedLock> runWithoutLock =
-            new ResourceCounter<>(DegradedCondition::showsPodsWithoutLock);
-    private final LockReconciliation.Tools tools;
+    private final LockEventSources eventSources;
+    private final ResourceCounter<DistributedLock> locksWithoutWorker;
+    private final ResourceCounter<DistributedLock> locksWithUnguardedPods =
+            new ResourceCounter<>(DegradedCondition::statusShowsPodsWithoutLock);
+    private final LockReconciliation.Dependencies dependencies;
     private final Watches watches;
 
     /**
@@ -69,10 +69,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param watches tracks which caches are current
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
-     * @param cover called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
+     * @param extendQuarantine called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
      *     the old and new Secret, to make the set's quarantine long enough for both; may block
      * @param ownNodeSet creates the node set of a namespace that requests its own Redis nodes
-     * @param bars sets pause markers on the Redis nodes, and reads the holders from them
+     * @param lockAdmin sets pause markers on the Redis nodes, and reads the holders from them
      * @param sharedSets provides the state of a lock in other clusters
      */
     public LockReconciler(
@@ -82,41 +82,41 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             Watches watches,
             NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
-            BiConsumer<String, List<Secret>> cover,
+            BiConsumer<String, List<Secret>> extendQuarantine,
             OwnNodeSet ownNodeSet,
-            NodeBars bars,
+            NodeBars lockAdmin,
             SharedSets sharedSets) {
         this.watches = watches;
         LiveReads reads = new LiveReads(client);
         EventRecorder events = new EventRecorder(client, wallClock);
         PodPatches patches = new PodPatches(client, wallClock);
-        NodeSetChoice choice = new NodeSetChoice(
+        NodeSetSelector choice = new NodeSetSelector(
                 client,
                 nodeSets,
                 clusterNodes,
                 sharedSets,
                 new NodeSetMigration(new LeaseExpiryWait(nanoClock, watches::outages)));
-        this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, bars);
-        this.withoutWorker = new ResourceCounter<>(sources::hasHolderWithoutWorker);
-        this.tools = new LockReconciliation.Tools(
+        this.eventSources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, lockAdmin);
+        this.locksWithoutWorker = new ResourceCounter<>(eventSources::hasHolderWithoutWorker);
+        this.dependencies = new LockReconciliation.Dependencies(
                 wallClock,
                 choice,
                 sharedSets,
                 new ShardMigration(new LeaseExpiryWait(nanoClock, watches::outages)),
-                new Suspension(bars, patches, nanoClock),
-                bars,
+                new PauseController(lockAdmin, patches, nanoClock),
+                lockAdmin,
                 nodeSets,
-                sources.claims,
-                sources.ended,
-                new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
-                new Handover(client, reads, patches, events, sources.cordoned::of, wallClock),
-                new Traffic(reads, nanoClock),
-                new PodNudges(patches, wallClock),
+                eventSources.claimVerifier,
+                eventSources.terminatedPodLeases,
+                new LockResourceApplier(ownNodeSet, patches, extendQuarantine, nodeSets.sidecarImage()),
+                new Handover(client, reads, patches, events, eventSources.cordonedNodes::of, wallClock),
+                new TrafficRouter(reads, nanoClock),
+                new VolumeRefresher(patches, wallClock),
                 new OutageTimers(nanoClock),
-                new LockStatus(client, events, wallClock),
-                new WaitingPods(
+                new LockStatusWriter(client, events, wallClock),
+                new WaitingPodNotifier(
                         (pod, message) ->
-                                events.normal(pod, WaitingPods.REASON, Long.toString(wallClock.millis()), message),
+                                events.normal(pod, WaitingPodNotifier.EVENT_REASON, Long.toString(wallClock.millis()), message),
                         nanoClock));
     }
 
@@ -124,28 +124,28 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public static boolean isMigrating(DistributedLock lock) {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
-                        .anyMatch(it -> ShardMigration.MIGRATING.contains(it.getReason()));
+                        .anyMatch(it -> ShardMigration.MIGRATION_REASONS.contains(it.getReason()));
     }
 
     /**
      * The number of locks with a holder whose workers have all exited or stopped polling. It is 0 on a standby replica
      * of the operator.
      */
-    public int locksWithoutWorker() {
-        return withoutWorker.count();
+    public int countLocksWithoutWorker() {
+        return locksWithoutWorker.count();
     }
 
     /**
      * The number of locks with a {@code WhenHeld} pod that runs without holding the lock. It is 0 on a standby replica
      * of the operator.
      */
-    public int locksWithUnguardedPods() {
-        return runWithoutLock.count();
+    public int countLocksWithUnguardedPods() {
+        return locksWithUnguardedPods.count();
     }
 
     /** The number of pods that name a lock but run without their sidecar. */
-    public int podsWithoutSidecar() {
-        return Math.toIntExact(sources.pods()
+    public int countPodsWithoutSidecar() {
+        return Math.toIntExact(eventSources.pods()
                 .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
                 .count());
     }
@@ -153,18 +153,18 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
-        withoutWorker.setSource(context.getPrimaryCache()::list);
-        runWithoutLock.setSource(context.getPrimaryCache()::list);
+        locksWithoutWorker.setSource(context.getPrimaryCache()::list);
+        locksWithUnguardedPods.setSource(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
-        LockReconciliation steps = new LockReconciliation(tools, lock, context);
+        LockReconciliation steps = new LockReconciliation(dependencies, lock, context);
         return DeletionErrors.runIgnoringDeletion(
                 context.getClient(),
                 lock,
                 () -> watches.areCurrent()
-                        ? steps.run(sources.nodeSets())
+                        ? steps.run(eventSources.nodeSets())
                                 .map(done::rescheduleAfter)
                                 .orElse(done)
-                        : done.rescheduleAfter(steps.routeOnly(sources.nodeSets())));
+                        : done.rescheduleAfter(steps.runWithStaleCaches(eventSources.nodeSets())));
     }
 
     /**
@@ -172,27 +172,27 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * holder keeps its last endpoint, because only the status records how long it has had none. This method does not
      * read Redis, so it preserves the routes that the leader derived from Redis.
      */
-    void showHolders(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = ClaimCheck.asRecorded(
+    void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
+        LockHolders holders = ClaimVerifier.applyRecordedResults(
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
-        tools.objects().withdrawClaims(holders, errors);
+        dependencies.objects().withdrawStaleClaims(holders, errors);
         if (!holders.holds().isEmpty()) {
             Routing routing = Routing.decide(
-                    lock.getSpec(), holders, Set.of(), tools.wallClock().instant());
-            tools.objects().expose(lock, holders, routing.targets(), errors, context);
+                    lock.getSpec(), holders, Set.of(), dependencies.wallClock().instant());
+            dependencies.objects().updateEndpointsAndLabels(lock, holders, routing.targetPods(), errors, context);
         }
     }
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
-        return Stream.concat(tools.objects().eventSources(context).stream(), sources.prepare(context).stream())
+        return Stream.concat(dependencies.objects().eventSources(context).stream(), eventSources.prepare(context).stream())
                 .toList();
     }
 
     /** The cached pods that have a sidecar injected; none until the cache has synced. Thread-safe. */
     public Stream<Pod> cachedPods() {
-        return sources.pods();
+        return eventSources.pods();
     }
 
     /**
@@ -200,7 +200,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * not exist. Reads only the cache, so it returns false until the cache has synced. Thread-safe.
      */
     public boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        List<Pod> living = LockHolders.of(lock, sources.podsOf(namespace, lock)).living();
+        List<Pod> living = LockHolders.of(lock, eventSources.podsOf(namespace, lock)).living();
         String note = lock + '=' + PodContract.CLUSTER_NODE_SET;
         return !living.isEmpty()
                 && living.stream()

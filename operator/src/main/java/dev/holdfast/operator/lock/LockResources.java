@@ -10,7 +10,7 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import io.fabric8.kubernetes.api.model.ContainerPort;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -41,19 +41,19 @@ import java.util.stream.Stream;
 final class LockResources {
 
     /** The ClusterRole of sidecars. A RoleBinding grants it to the service accounts of a lock's pods. */
-    static final String SIDECAR_ROLE = "holdfast-sidecar";
+    static final String SIDECAR_CLUSTER_ROLE = "holdfast-sidecar";
 
     /** The label that identifies the holders' Service. Its name cannot do that, because users choose it. */
-    private static final String COMPONENT = "app.kubernetes.io/component";
+    private static final String COMPONENT_LABEL = "app.kubernetes.io/component";
 
-    /** The Secret's annotation that stores {@link Division#longestLease}. */
-    private static final String LONGEST_LEASE = "holdfast.dev/longest-lease";
+    /** The Secret's annotation that stores {@link LockLayout#maxHeldLeaseDuration}. */
+    private static final String MAX_HELD_LEASE_ANNOTATION = "holdfast.dev/longest-lease";
 
-    /** The Secret's annotation that stores {@link SidecarVersions#older}. */
-    private static final String OLDER_SIDECAR = "holdfast.dev/older-sidecar";
+    /** The Secret's annotation that stores {@link SidecarCompatibility#incompatibleImage}. */
+    private static final String OLDER_SIDECAR_ANNOTATION = "holdfast.dev/older-sidecar";
 
-    private static final String HOLDER = "holder";
-    private static final String SERVICE_NAME = "kubernetes.io/service-name";
+    private static final String HOLDER_COMPONENT = "holder";
+    private static final String SERVICE_NAME_LABEL = "kubernetes.io/service-name";
 
     private final DistributedLockSpec spec;
     private final String name;
@@ -66,9 +66,9 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configuration(LockFile.Nodes nodes, Division division, boolean isPausedElsewhere, SidecarVersions sidecars) {
+    Secret configurationSecret(LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, SidecarCompatibility sidecars) {
         LockFile file = spec.file(name, namespace, nodes)
-                .withShards(division.shards(), division.resize().next())
+                .withShards(lockLayout.shards(), lockLayout.resize().newShardCount())
                 .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
                         .map(longest -> new LockFile.LeaseLimit(longest, sidecars.isLimitRequired())));
         return new SecretBuilder()
@@ -77,56 +77,56 @@ final class LockResources {
                 .withNamespace(namespace)
                 .withLabels(Labels.ofLock(name))
                 .withAnnotations(
-                        division.shards() == 0
+                        lockLayout.shards() == 0
                                 ? Map.of()
-                                : Map.of(LONGEST_LEASE, DurationText.format(division.longestLease())))
+                                : Map.of(MAX_HELD_LEASE_ANNOTATION, DurationText.format(lockLayout.maxHeldLeaseDuration())))
                 // Write the annotation even if it is empty, because an update never removes an annotation.
                 .addToAnnotations(
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
-                                : Map.of(OLDER_SIDECAR, sidecars.older().orElse("")))
+                                : Map.of(OLDER_SIDECAR_ANNOTATION, sidecars.incompatibleImage().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
                         SecretStore.encodeBase64(Json.serializePretty(
-                                (isPausedElsewhere || division.resize().pauses() ? file.suspended() : file).toJson())))
+                                (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file).toJson())))
                 .build();
     }
 
-    /** Reads back the sidecar compatibility state that {@link #configuration} stored in this Secret. */
-    SidecarVersions sidecarVersions(Secret secret) {
-        return new SidecarVersions(
+    /** Reads back the sidecar compatibility state that {@link #configurationSecret} stored in this Secret. */
+    SidecarCompatibility sidecarVersions(Secret secret) {
+        return new SidecarCompatibility(
                 LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name)))),
-                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR)).filter(image -> !image.isEmpty()));
+                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR_ANNOTATION)).filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */
-    boolean wasShared(Secret secret) {
+    boolean namesSharedNodeSet(Secret secret) {
         return LockFile.uidIn(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name))))
                 .filter(uid -> uid.startsWith("shared."))
                 .isPresent();
     }
 
     /**
-     * Reads back the maximum lease duration that {@link #configuration} stored in this Secret. Empty if it is absent or
+     * Reads back the maximum lease duration that {@link #configurationSecret} stored in this Secret. Empty if it is absent or
      * invalid.
      */
-    static Optional<Duration> longestLease(Secret secret) {
-        return Optional.ofNullable(secret.getMetadata().getAnnotations().get(LONGEST_LEASE))
+    static Optional<Duration> recordedMaxLeaseDuration(Secret secret) {
+        return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_ANNOTATION))
                 .flatMap(DurationText::ofResource)
                 .filter(lease -> lease.compareTo(DistributedLockSpec.LONGEST_LEASE) <= 0);
     }
 
     /** The Service of the holders. It has no selector, because the operator writes its EndpointSlice. */
     List<Service> services() {
-        return exposed()
+        return holderServiceSpec()
                 .map(service -> new ServiceBuilder()
                         .withNewMetadata()
                         .withName(serviceName(service))
                         .withNamespace(namespace)
                         .withLabels(Labels.ofLock(name))
-                        .addToLabels(COMPONENT, HOLDER)
+                        .addToLabels(COMPONENT_LABEL, HOLDER_COMPONENT)
                         .endMetadata()
                         .withNewSpec()
                         .withType("ClusterIP")
@@ -139,11 +139,11 @@ final class LockResources {
     }
 
     static boolean isHolderService(Service service) {
-        return HOLDER.equals(service.getMetadata().getLabels().get(COMPONENT));
+        return HOLDER_COMPONENT.equals(service.getMetadata().getLabels().get(COMPONENT_LABEL));
     }
 
     /** The spec of the holders' Service, if the lock has one. */
-    private Stream<HolderService> exposed() {
+    private Stream<HolderService> holderServiceSpec() {
         return Stream.ofNullable(spec.exposure().service());
     }
 
@@ -161,14 +161,14 @@ final class LockResources {
     }
 
     /** The EndpointSlice of the holders' Service. The holders are its only endpoints. */
-    List<EndpointSlice> endpoints(List<Pod> holders) {
-        return exposed().map(service -> slice(service, holders)).toList();
+    List<EndpointSlice> endpointSlices(List<Pod> holders) {
+        return holderServiceSpec().map(service -> slice(service, holders)).toList();
     }
 
     private EndpointSlice slice(HolderService exposed, List<Pod> holders) {
         String service = serviceName(exposed);
         Map<String, String> labels = new HashMap<>(Labels.ofLock(name));
-        labels.put(SERVICE_NAME, service);
+        labels.put(SERVICE_NAME_LABEL, service);
         labels.put("endpointslice.kubernetes.io/managed-by", "holdfast.dev");
         List<Endpoint> endpoints =
                 holders.stream().flatMap(pod -> endpoint(pod).stream()).toList();
@@ -195,7 +195,7 @@ final class LockResources {
     }
 
     static boolean isHolderSlice(EndpointSlice slice) {
-        String service = slice.getMetadata().getLabels().getOrDefault(SERVICE_NAME, "");
+        String service = slice.getMetadata().getLabels().getOrDefault(SERVICE_NAME_LABEL, "");
         return slice.getMetadata()
                 .getName()
                 .equals(sliceName(service, slice.getAddressType().equals("IPv6")));
@@ -270,7 +270,7 @@ final class LockResources {
                 .withNamespace(namespace)
                 .withLabels(Labels.ofLock(name))
                 .endMetadata()
-                .withNewRoleRef("rbac.authorization.k8s.io", "ClusterRole", SIDECAR_ROLE)
+                .withNewRoleRef("rbac.authorization.k8s.io", "ClusterRole", SIDECAR_CLUSTER_ROLE)
                 .withSubjects(subjects)
                 .build());
     }

@@ -26,10 +26,10 @@ import java.util.Optional;
 final class NodeSetMigration {
 
     /** The waits for old leases to expire, by the uid of each lock that must migrate. */
-    private final LeaseExpiryWait moving;
+    private final LeaseExpiryWait leaseExpiryWaits;
 
-    NodeSetMigration(LeaseExpiryWait moving) {
-        this.moving = moving;
+    NodeSetMigration(LeaseExpiryWait leaseExpiryWaits) {
+        this.leaseExpiryWaits = leaseExpiryWaits;
     }
 
     /**
@@ -38,79 +38,79 @@ final class NodeSetMigration {
      * @param lock the lock, whose status shows whether a migration was already pending
      * @param configuration the configuration that the lock's sidecars read last; empty if there was none, or if it was
      *     deleted
-     * @param found the Redis nodes that the lock's spec requests
-     * @param made when their node set was created; in the future if it does not exist yet
+     * @param requested the Redis nodes that the lock's spec requests
+     * @param nodeSetCreatedAt when their node set was created; in the future if it does not exist yet
      */
-    LockNodes check(
+    LockNodes usableNodes(
             DistributedLock lock,
             Optional<String> configuration,
-            LockNodes found,
-            Instant made,
+            LockNodes requested,
+            Instant nodeSetCreatedAt,
             LockHolders lockHolders) {
         String uid = lock.getMetadata().getUid();
         String set = Objects.requireNonNullElse(lock.getSpec().nodeSet(), PodContract.CLUSTER_NODE_SET);
         // A configuration that a user has damaged names no nodes. The operator writes it again when no pod uses it.
         boolean mustMove = configuration
-                .map(text -> found instanceof Ready ready
+                .map(text -> requested instanceof Ready ready
                         && !LockFile.uidIn(Json.parseObject(text))
                                 .equals(Optional.of(ready.nodes().uid()))
-                        && !isUnusedCopy(lock, text, lockHolders))
+                        && !isUnusedRestoredConfiguration(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
-                .orElseGet(() -> moving.contains(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
+                .orElseGet(() -> leaseExpiryWaits.contains(uid) || statusShowsMigration(lock) || lockHolders.runsSidecarOfAnother(set, nodeSetCreatedAt));
         if (!mustMove) {
-            moving.remove(uid);
-            return found;
+            leaseExpiryWaits.remove(uid);
+            return requested;
         }
         if (!lockHolders.living().isEmpty()) {
-            moving.reset(uid);
-            return waiting(
-                    found,
+            leaseExpiryWaits.reset(uid);
+            return waitingForMigration(
+                    requested,
                     "pods still use the old Redis nodes, which belong to another node set or to a deleted node set of the same name, or come from a backup: "
-                            + ShardMigration.names(lockHolders.living()) + "; scale all pods of the lock ("
+                            + ShardMigration.formatPodNames(lockHolders.living()) + "; scale all pods of the lock ("
                             + lockHolders.living().size() + ") to zero to move it to "
                             + NodeSetNames.displayName(set));
         }
         // Use the old configuration's limit, because the new node set's maxLeaseDuration says nothing about the old
         // leases.
-        Duration longest = configuration
+        Duration maxLeaseDuration = configuration
                 .map(Json::parseObject)
                 .flatMap(LockFile::maxLeaseIn)
                 .orElse(DistributedLockSpec.LONGEST_LEASE);
-        if (!moving.hasElapsed(uid, longest)) {
-            return waiting(
-                    found,
+        if (!leaseExpiryWaits.hasElapsed(uid, maxLeaseDuration)) {
+            return waitingForMigration(
+                    requested,
                     "the lock moves to " + NodeSetNames.displayName(set) + " when all old leases have expired, in about "
-                            + DurationText.format(longest));
+                            + DurationText.format(maxLeaseDuration));
         }
-        if (!(found instanceof Ready)) {
-            moving.remove(uid);
+        if (!(requested instanceof Ready)) {
+            leaseExpiryWaits.remove(uid);
         }
         // Otherwise keep the completed wait until the configuration names the new nodes, because writing it may fail.
-        return found;
+        return requested;
     }
 
     /**
      * Whether the configuration was restored from another namespace, and no pod of this namespace is known to have used
      * it. No migration is needed then: its leases belong to another lock, and the webhook has rejected new pods.
      */
-    private boolean isUnusedCopy(DistributedLock lock, String configuration, LockHolders pods) {
+    private boolean isUnusedRestoredConfiguration(DistributedLock lock, String configuration, LockHolders pods) {
         return Json.parseObject(configuration).get("namespace") instanceof String original
                 && !original.equals(lock.getMetadata().getNamespace())
                 && pods.all().isEmpty()
-                && !moving.contains(lock.getMetadata().getUid())
-                && !hadToMove(lock);
+                && !leaseExpiryWaits.contains(lock.getMetadata().getUid())
+                && !statusShowsMigration(lock);
     }
 
     /**
      * Builds the waiting state of a migration. If the new Redis nodes are not ready yet, it uses their message, but
      * keeps the migration's reason.
      */
-    private static Waiting waiting(LockNodes found, String message) {
-        return new Waiting(Waiting.NODE_SET_REPLACED, found instanceof Waiting nodes ? nodes.message() : message);
+    private static Waiting waitingForMigration(LockNodes requested, String message) {
+        return new Waiting(Waiting.NODE_SET_REPLACED, requested instanceof Waiting nodes ? nodes.message() : message);
     }
 
-    private static boolean hadToMove(DistributedLock lock) {
+    private static boolean statusShowsMigration(DistributedLock lock) {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
                         .anyMatch(condition -> condition.getReason().equals(Waiting.NODE_SET_REPLACED));

@@ -17,12 +17,12 @@ final class OutageTimers {
      * A timer that has not been read for this long is discarded. It belongs to a deleted lock, because existing locks
      * are reconciled more often.
      */
-    private static final Duration ABANDONED = Duration.ofMinutes(10);
+    private static final Duration IDLE_TIMER_TTL = Duration.ofMinutes(10);
 
-    private record Timer(long started, long read) {}
+    private record Timer(long startedAtNanos, long lastReadNanos) {}
 
     private final LongSupplier nanoClock;
-    private final Map<String, Timer> byUid = new HashMap<>();
+    private final Map<String, Timer> timersByLockUid = new HashMap<>();
 
     OutageTimers(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
@@ -31,19 +31,19 @@ final class OutageTimers {
     /**
      * Returns the remaining grace period of the outage. Empty if there is no outage, or if it should be reported now.
      */
-    synchronized Optional<Duration> remainingGrace(DistributedLock lock, Optional<Outage> outage) {
+    synchronized Optional<Duration> remainingGracePeriod(DistributedLock lock, Optional<Outage> outage) {
         String uid = lock.getMetadata().getUid();
-        Timer before = byUid.remove(uid);
+        Timer before = timersByLockUid.remove(uid);
         if (outage.isEmpty()) {
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        long started = before == null ? now : before.started;
-        byUid.values().removeIf(timer -> now - timer.read > ABANDONED.toNanos());
-        byUid.put(uid, new Timer(started, now));
+        long startedAtNanos = before == null ? now : before.startedAtNanos;
+        timersByLockUid.values().removeIf(timer -> now - timer.lastReadNanos > IDLE_TIMER_TTL.toNanos());
+        timersByLockUid.put(uid, new Timer(startedAtNanos, now));
         // An outage that the status already shows stays reported, even if its cause or the operator's leader changes.
-        return DegradedCondition.isShown(lock, Outage.REASONS)
+        return DegradedCondition.statusHasAnyReason(lock, Outage.REASONS)
                 ? Optional.empty()
-                : Optional.of(outage.get().grace().minusNanos(now - started)).filter(Duration::isPositive);
+                : Optional.of(outage.get().gracePeriod().minusNanos(now - startedAtNanos)).filter(Duration::isPositive);
     }
 }

@@ -21,22 +21,22 @@ final class OutdatedSidecars {
      * Returns a message suffix that advises a restart of the pods whose sidecar is older than the Secret and reaches no
      * quorum. Empty if there are none. It applies to a lock whose Redis nodes have a quorum.
      */
-    static String advice(Secret secret, LockHolders pods) {
+    static String restartAdvice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());
         List<Pod> outdated = pods.living().stream()
                 .filter(pod -> LockHolders.condition(pods.lock(), pod)
                         .filter(condition -> ConditionReasons.NO_QUORUM.equals(condition.getReason()))
                         .isPresent())
                 .filter(pod -> pod.getStatus().getInitContainerStatuses().stream()
-                        .anyMatch(sidecar -> runsSinceBefore(sidecar, created)))
+                        .anyMatch(sidecar -> startedBefore(sidecar, created)))
                 .toList();
         return outdated.isEmpty()
                 ? ""
                 : "; restart these pods, which reach no quorum and started with an earlier Secret that may have named"
-                        + " other Redis nodes: " + ShardMigration.names(outdated);
+                        + " other Redis nodes: " + ShardMigration.formatPodNames(outdated);
     }
 
-    private static boolean runsSinceBefore(ContainerStatus sidecar, Instant time) {
+    private static boolean startedBefore(ContainerStatus sidecar, Instant time) {
         String started =
                 LockHolders.runs(sidecar) ? sidecar.getState().getRunning().getStartedAt() : null;
         return started != null && Instant.parse(started).isBefore(time);

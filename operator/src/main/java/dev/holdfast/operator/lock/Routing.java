@@ -23,25 +23,25 @@ import org.jspecify.annotations.Nullable;
  * {@link #decide} implements the table "Where traffic goes" in {@code docs/how-it-works.md}. It keeps no state and
  * makes no remote calls.
  *
- * @param targets the pods that get the Service's traffic and the holder label
- * @param unreachable the pods to mark in Redis. A marked holder hands over if an unmarked pod is waiting
- * @param doubtsHolder whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
+ * @param targetPods the pods that get the Service's traffic and the holder label
+ * @param unreachablePods the pods to mark in Redis. A marked holder hands over if an unmarked pod is waiting
+ * @param mayHaveLostHolder whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
  *     nodes
- * @param needsTimer whether the result can change even if no pod does
+ * @param needsPeriodicRecheck whether the result can change even if no pod does
  */
-record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, boolean needsTimer) {
+record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveLostHolder, boolean needsPeriodicRecheck) {
 
     /**
      * A terminating pod that still exists this long after its grace period counts as unreachable, because a healthy
      * kubelet would have removed it.
      */
-    private static final Duration OVERDUE = Duration.ofSeconds(30);
+    private static final Duration TERMINATION_OVERDUE_AFTER = Duration.ofSeconds(30);
 
     /**
      * How long a holder may be unready before it is suspected to be unreachable. A healthy kubelet has applied the
      * readiness gate by then.
      */
-    private static final Duration UNREADY_GRACE = Duration.ofSeconds(15);
+    private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
     /**
      * How long a former holder gets to replace a report that the operator has withdrawn. A sidecar that can reach the
@@ -56,7 +56,7 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
      */
     static Routing decide(DistributedLockSpec spec, LockHolders pods, Set<String> lostNodes, Instant now) {
         List<Pod> renewing = pods.living().stream()
-                .filter(pod -> pods.renewing().contains(name(pod)) && LockHolders.isCandidate(pod))
+                .filter(pod -> pods.renewing().contains(podName(pod)) && LockHolders.isCandidate(pod))
                 .toList();
         List<Pod> holders =
                 Stream.concat(pods.pods().stream(), renewing.stream()).toList();
@@ -68,11 +68,11 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         // is marked only while the current holders' reports prove that pods can reach the API server. The mark also
         // makes it report again after a restore of etcd.
         Predicate<Pod> isSuperseded =
-                pod -> unreportedSlots == 0 && supersededAt(pods, pod).isPresent();
+                pod -> unreportedSlots == 0 && claimWithdrawnAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
-                || isOlder(pod.getMetadata().getDeletionTimestamp(), OVERDUE, now)
-                || (isSuperseded.test(pod) && isOlder(supersededAt(pods, pod).orElseThrow(), REPORT_TIMEOUT, now));
+                || isOlder(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
+                || (isSuperseded.test(pod) && isOlder(claimWithdrawnAt(pods, pod).orElseThrow(), REPORT_TIMEOUT, now));
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
@@ -81,7 +81,7 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
             Predicate<Pod> isRelief =
-                    pod -> !holders.contains(pod) && !isLost.test(pod) && canRelieve(spec, pods, pod, holder, now);
+                    pod -> !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
             if (pods.living().stream().anyMatch(isRelief)) {
                 isUnreachable =
                         isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isRelief.test(pod)));
@@ -89,18 +89,18 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         }
 
         // Kubernetes reflects a lost node only in pods that were Ready, so any holder that stays unready may be on one.
-        boolean doubtsHolder = holders.stream().anyMatch(isLost)
+        boolean mayHaveLostHolder = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.holds().stream()
                         .anyMatch(hold ->
-                                withoutTraffic.contains(hold.pod()) && isOlder(hold.since(), UNREADY_GRACE, now));
+                                withoutTraffic.contains(hold.pod()) && isOlder(hold.since(), UNREADY_GRACE_PERIOD, now));
         // A marked standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys of
         // many locks for days.
-        boolean needsTimer = doubtsHolder
+        boolean needsPeriodicRecheck = mayHaveLostHolder
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
                 || pods.living().stream().anyMatch(isSuperseded.and(isLost.negate()));
-        return new Routing(targets, pods.living().stream().filter(isUnreachable).toList(), doubtsHolder, needsTimer);
+        return new Routing(targets, pods.living().stream().filter(isUnreachable).toList(), mayHaveLostHolder, needsPeriodicRecheck);
     }
 
     /**
@@ -108,17 +108,17 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
      * With a readiness gate, the standby must be able to report, because only a report opens the gate. A standby whose
      * report names this holder has reached the API server since the term began.
      */
-    private static boolean canRelieve(
+    private static boolean canReplaceHolder(
             DistributedLockSpec spec, LockHolders pods, Pod standby, Pod holder, Instant now) {
         if (!pods.isCampaigning(standby)) {
             return false;
         }
         if (LockHolders.hasGate(pods.lock(), holder)) {
             String follows =
-                    CandidateReport.campaigning(Optional.of(name(holder))).conditionMessage();
+                    CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
             // A standby's report names only one holder. So with several holders, a standby also counts if it has
             // recently reported its start or a hand-over.
-            Duration recently = spec.leaseDuration().plus(UNREADY_GRACE.multipliedBy(2));
+            Duration recently = spec.leaseDuration().plus(UNREADY_GRACE_PERIOD.multipliedBy(2));
             return LockHolders.message(pods.lock(), standby).report().equals(follows)
                     || (spec.holders() > 1
                             && LockHolders.condition(pods.lock(), standby)
@@ -128,23 +128,23 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         }
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))
-                && readiness(holder).anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE, now));
+                && readyCondition(holder).anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
     }
 
     /**
      * The time at which the operator withdrew the pod's claim. Empty if it did not, or if the pod has reported since.
      */
-    private static Optional<String> supersededAt(LockHolders pods, Pod pod) {
+    private static Optional<String> claimWithdrawnAt(LockHolders pods, Pod pod) {
         return LockHolders.condition(pods.lock(), pod)
                 .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                 .map(PodCondition::getLastTransitionTime);
     }
 
     static boolean isReady(Pod pod) {
-        return readiness(pod).anyMatch(ready -> "True".equals(ready.getStatus()));
+        return readyCondition(pod).anyMatch(ready -> "True".equals(ready.getStatus()));
     }
 
-    private static Stream<PodCondition> readiness(Pod pod) {
+    private static Stream<PodCondition> readyCondition(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getConditions().stream())
                 .filter(condition -> "Ready".equals(condition.getType()));
@@ -154,7 +154,7 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         return time != null && Instant.parse(time).plus(age).isBefore(now);
     }
 
-    static String name(Pod pod) {
+    static String podName(Pod pod) {
         return pod.getMetadata().getName();
     }
 }

@@ -37,22 +37,22 @@ import java.util.stream.Stream;
  */
 final class ShardMigration {
 
-    static final String COUNT_CHANGING = "ShardCountChanging";
+    static final String REASON_SHARD_COUNT_CHANGING = "ShardCountChanging";
 
     /**
      * The condition reason during a change of mode. Another replica reads it from the lock's status to continue the
      * migration.
      */
-    static final String MODE_CHANGING = "ModeChanging";
+    static final String REASON_MODE_CHANGING = "ModeChanging";
 
-    /** The condition reasons that a lock's status has while {@link Division#isMigrating} is true. */
-    static final Set<String> MIGRATING = Set.of(COUNT_CHANGING, MODE_CHANGING, Waiting.NODE_SET_REPLACED);
+    /** The condition reasons that a lock's status has while {@link LockLayout#isMigrating} is true. */
+    static final Set<String> MIGRATION_REASONS = Set.of(REASON_SHARD_COUNT_CHANGING, REASON_MODE_CHANGING, Waiting.NODE_SET_REPLACED);
 
     /** The shard count of a lock whose mode is not Shards. */
-    private static final int NONE = 0;
+    private static final int NO_SHARDS = 0;
 
     /** The waits for old leases to expire, by lock uid. */
-    private final LeaseExpiryWait waits;
+    private final LeaseExpiryWait leaseExpiryWaits;
 
     /**
      * The Redis nodes and the shard count that a lock's sidecars may use now. During a migration, they differ from the
@@ -60,100 +60,100 @@ final class ShardMigration {
      *
      * @param nodes the Redis nodes; not ready if no configuration may be written for the lock
      * @param shards the shard count in effect; 0 in other modes, or if none is in effect
-     * @param change the pending change because of which the lock is not Ready, although its pods work
-     * @param longestLease the longest lease that a pod with this shard count may hold. It can exceed the spec, because
+     * @param pendingChange the pending change because of which the lock is not Ready, although its pods work
+     * @param maxHeldLeaseDuration the longest lease that a pod with this shard count may hold. It can exceed the spec, because
      *     a held lease keeps its duration
      */
-    record Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease, ShardResize resize) {
-        Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease) {
-            this(nodes, shards, change, longestLease, ShardResize.NONE);
+    record LockLayout(LockNodes nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration, ShardResize resize) {
+        LockLayout(LockNodes nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration) {
+            this(nodes, shards, pendingChange, maxHeldLeaseDuration, ShardResize.NONE);
         }
 
         /**
          * The layout to use once the pause marker guarantees that no lease with the old shard count exists or can be
          * acquired. It completes a resize that was waiting for this.
          */
-        Division whileBarred() {
-            return resize.pauses() ? new Division(nodes, resize.next(), change, longestLease) : this;
+        LockLayout afterPauseConfirmed() {
+            return resize.requiresPause() ? new LockLayout(nodes, resize.newShardCount(), pendingChange, maxHeldLeaseDuration) : this;
         }
 
         /** Whether the lock is waiting for pods that use other Redis nodes, another mode or another shard count. */
         boolean isMigrating() {
-            return change.isPresent() || (nodes instanceof Waiting waiting && MIGRATING.contains(waiting.reason()));
+            return pendingChange.isPresent() || (nodes instanceof Waiting waiting && MIGRATION_REASONS.contains(waiting.reason()));
         }
 
         /**
          * The delay until the next check of a pending change. Polling is needed, because no event signals that the old
          * leases have expired.
          */
-        Optional<Duration> again() {
-            boolean waits = change.isPresent()
-                    || (nodes instanceof Waiting waiting && waiting.reason().equals(MODE_CHANGING));
+        Optional<Duration> requeueDelay() {
+            boolean waits = pendingChange.isPresent()
+                    || (nodes instanceof Waiting waiting && waiting.reason().equals(REASON_MODE_CHANGING));
             return waits ? Optional.of(Duration.ofSeconds(2)) : Optional.empty();
         }
     }
 
     ShardMigration(LeaseExpiryWait waits) {
-        this.waits = waits;
+        this.leaseExpiryWaits = waits;
     }
 
     /**
      * Decides which Redis nodes and which shard count the lock's configuration may contain now.
      *
      * @param configuration the configuration that the sidecars read last; empty if there was none, or if it was deleted
-     * @param recorded the {@link Division#longestLease} that was stored with that configuration
+     * @param recorded the {@link LockLayout#maxHeldLeaseDuration} that was stored with that configuration
      */
-    Division check(
+    LockLayout decideLayout(
             DistributedLock lock,
             Optional<String> configuration,
             Optional<Duration> recorded,
             LockNodes nodes,
             LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
-        int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NONE);
+        int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NO_SHARDS);
         Duration lease = lock.getSpec().leaseDuration();
-        if (isSharded && wanted == NONE) {
+        if (isSharded && wanted == NO_SHARDS) {
             // An older CRD prunes spec.shards whenever anyone writes the lock.
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
-            return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty(), lease);
+            return new LockLayout(waitingFor(nodes, missing), reportedShardCounts(pods).findAny().orElse(NO_SHARDS), Optional.empty(), lease);
         }
         Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::parseObject).filter(it -> it.containsKey("mode"));
-        Optional<List<Pod>> ofOtherMode = ofOtherMode(lock, file, pods);
+        Optional<List<Pod>> ofOtherMode = podsInPreviousMode(lock, file, pods);
         if (ofOtherMode.isPresent()) {
-            Duration allowed = maxLease(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
-            Waiting waiting = new Waiting(MODE_CHANGING, modeChange(lock, ofOtherMode.get(), allowed));
-            return haveExpired(lock, ofOtherMode.get(), allowed)
-                    ? new Division(nodes, wanted, Optional.empty(), lease)
-                    : new Division(unless(nodes, waiting), NONE, Optional.empty(), lease);
+            Duration allowed = maxLeaseDuration(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
+            Waiting waiting = new Waiting(REASON_MODE_CHANGING, modeChangeMessage(lock, ofOtherMode.get(), allowed));
+            return haveOldLeasesExpired(lock, ofOtherMode.get(), allowed)
+                    ? new LockLayout(nodes, wanted, Optional.empty(), lease)
+                    : new LockLayout(waitingFor(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
         }
-        int used = isSharded ? file.flatMap(LockFile::shardsIn).orElseGet(() -> used(lock, wanted, pods)) : NONE;
+        int used = isSharded ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods)) : NO_SHARDS;
         Duration longest = Collections.max(List.of(
                 lease,
                 file.flatMap(LockFile::leaseIn).orElse(lease),
                 recorded.orElseGet(
-                        () -> isSharded && mayHaveOtherLeases(lock, file, pods) ? maxLease(file, nodes) : lease)));
+                        () -> isSharded && mayHaveOtherLeaseDurations(lock, file, pods) ? maxLeaseDuration(file, nodes) : lease)));
         if (used == wanted) {
-            waits.remove(lock.getMetadata().getUid());
-            return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty(), longest);
+            leaseExpiryWaits.remove(lock.getMetadata().getUid());
+            return new LockLayout(nodes, wanted, isSharded ? checkForMismatchedPods(wanted, pods) : Optional.empty(), longest);
         }
         ShardResize resize = ShardResize.of(wanted, pods);
         Waiting change = new Waiting(
-                COUNT_CHANGING,
-                resize.pauses()
+                REASON_SHARD_COUNT_CHANGING,
+                resize.requiresPause()
                         ? "the lock pauses until no pod owns one of its " + used + " shards, and then resumes with "
                                 + wanted
-                        : countChange(used, wanted, resize.awaited(), longest));
-        return haveExpired(lock, pods.living(), longest)
-                ? new Division(nodes, wanted, Optional.empty(), lease)
-                : new Division(nodes, used, Optional.of(change), longest, resize);
+                        : countChangeMessage(used, wanted, resize.unconfirmedPods(), longest));
+        return haveOldLeasesExpired(lock, pods.living(), longest)
+                ? new LockLayout(nodes, wanted, Optional.empty(), lease)
+                : new LockLayout(nodes, used, Optional.of(change), longest, resize);
     }
 
     /**
      * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
      * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
      */
-    private static LockNodes unless(LockNodes nodes, Waiting reason) {
+    private static LockNodes waitingFor(LockNodes nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 
@@ -161,7 +161,7 @@ final class ShardMigration {
      * The pods that still run in the lock's previous mode. Present only during a change to or from mode Shards. The
      * list is empty once the last old pod is gone.
      */
-    private static Optional<List<Pod>> ofOtherMode(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+    private static Optional<List<Pod>> podsInPreviousMode(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         if (file.isPresent()) {
             // Kubernetes has not deleted the Secret of the earlier lock yet, so new pods get its mode too.
@@ -171,12 +171,12 @@ final class ShardMigration {
         }
         boolean hasWaited = Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> status.conditions().stream())
-                .anyMatch(condition -> condition.getReason().equals(MODE_CHANGING));
+                .anyMatch(condition -> condition.getReason().equals(REASON_MODE_CHANGING));
         // The lock has had no configuration while it waited, so any sidecar that has run uses the configuration of the
         // earlier lock.
         List<Pod> old = pods.living().stream()
                 .filter(pod -> (hasWaited && LockHolders.hasRunSidecar(pod))
-                        || (isOlder(pod, lock) && count(pods.lock(), pod).isPresent() != isSharded))
+                        || (isOlderThanLock(pod, lock) && shardCountOf(pods.lock(), pod).isPresent() != isSharded))
                 .toList();
         return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
     }
@@ -185,20 +185,20 @@ final class ShardMigration {
      * Infers the shard count that the pods use after their configuration was deleted, alone or together with the lock.
      * Falls back on the desired count.
      */
-    private static int used(DistributedLock lock, int wanted, LockHolders pods) {
+    private static int inferShardCountInUse(DistributedLock lock, int wanted, LockHolders pods) {
         Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
                 .filter(_ -> pods.living().stream().anyMatch(LockHolders::hasRunSidecar));
         Stream<Integer> noted = pods.living().stream()
-                .filter(pod -> isOlder(pod, lock))
-                .flatMap(pod -> count(pods.lock(), pod).stream());
-        return Stream.concat(Stream.concat(reported(pods), shown.stream()), noted)
+                .filter(pod -> isOlderThanLock(pod, lock))
+                .flatMap(pod -> shardCountOf(pods.lock(), pod).stream());
+        return Stream.concat(Stream.concat(reportedShardCounts(pods), shown.stream()), noted)
                 .filter(count -> count >= 2 && count <= LockFile.MOST_SHARDS)
                 .findFirst()
                 .orElse(wanted);
     }
 
-    private static Stream<Integer> reported(LockHolders pods) {
+    private static Stream<Integer> reportedShardCounts(LockHolders pods) {
         return pods.living().stream()
                 .flatMap(pod -> ShardClaims.report(pods.lock(), pod).stream())
                 .map(ShardReport::of)
@@ -210,7 +210,7 @@ final class ShardMigration {
      * The pod's shard count as its sidecar reports it, or else as the webhook recorded it. Empty for a pod of another
      * mode.
      */
-    private static Optional<Integer> count(String lock, Pod pod) {
+    private static Optional<Integer> shardCountOf(String lock, Pod pod) {
         String notes = pod.getMetadata().getAnnotations().getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, "");
         return ShardClaims.report(lock, pod)
                 .map(ShardReport::of)
@@ -222,7 +222,7 @@ final class ShardMigration {
                         .findAny());
     }
 
-    private static boolean isOlder(Pod pod, DistributedLock lock) {
+    private static boolean isOlderThanLock(Pod pod, DistributedLock lock) {
         return Instant.parse(pod.getMetadata().getCreationTimestamp())
                 .isBefore(Instant.parse(lock.getMetadata().getCreationTimestamp()));
     }
@@ -231,14 +231,14 @@ final class ShardMigration {
      * Whether pods may hold leases of a different duration than the spec has now. This is used if the Secret records no
      * maximum lease duration, because an older operator wrote it or because it was deleted.
      */
-    private static boolean mayHaveOtherLeases(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+    private static boolean mayHaveOtherLeaseDurations(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
         return (wasEdited && file.isPresent())
                 || pods.living().stream()
-                        .anyMatch(pod -> LockHolders.hasRunSidecar(pod) && (file.isEmpty() || isOlder(pod, lock)));
+                        .anyMatch(pod -> LockHolders.hasRunSidecar(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
     }
 
-    private static Duration maxLease(Optional<Map<?, ?>> file, LockNodes nodes) {
+    private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, LockNodes nodes) {
         return file.flatMap(LockFile::maxLeaseIn)
                 .orElse(
                         nodes instanceof Ready ready
@@ -250,18 +250,18 @@ final class ShardMigration {
      * Whether all old pods are gone and their leases have expired. The wait is not reset until the configuration
      * contains the change, because writing it may fail.
      */
-    private boolean haveExpired(DistributedLock lock, List<Pod> old, Duration lease) {
+    private boolean haveOldLeasesExpired(DistributedLock lock, List<Pod> old, Duration lease) {
         if (!old.isEmpty()) {
-            waits.reset(lock.getMetadata().getUid());
+            leaseExpiryWaits.reset(lock.getMetadata().getUid());
         }
-        return old.isEmpty() && waits.hasElapsed(lock.getMetadata().getUid(), lease);
+        return old.isEmpty() && leaseExpiryWaits.hasElapsed(lock.getMetadata().getUid(), lease);
     }
 
     /**
      * Reports the pods that run with a different shard count. A pod that was created at the moment of a change may
      * still have received the old count.
      */
-    private static Optional<Waiting> strays(int count, LockHolders pods) {
+    private static Optional<Waiting> checkForMismatchedPods(int count, LockHolders pods) {
         List<Pod> strays = pods.living().stream()
                 .filter(pod -> ShardClaims.report(pods.lock(), pod)
                         .filter(report -> report.of() != count)
@@ -270,32 +270,32 @@ final class ShardMigration {
         return strays.isEmpty()
                 ? Optional.empty()
                 : Optional.of(new Waiting(
-                        COUNT_CHANGING,
-                        "the lock has " + count + " shards, but these pods run with another number: " + names(strays)
+                        REASON_SHARD_COUNT_CHANGING,
+                        "the lock has " + count + " shards, but these pods run with another number: " + formatPodNames(strays)
                                 + "; delete them"));
     }
 
-    private static String countChange(int used, int wanted, List<Pod> left, Duration lease) {
+    private static String countChangeMessage(int used, int wanted, List<Pod> left, Duration lease) {
         return left.isEmpty()
-                ? "the lock gets " + wanted + " shards" + whenExpired(lease) + "; scale up when it is Ready"
+                ? "the lock gets " + wanted + " shards" + leaseExpirySuffix(lease) + "; scale up when it is Ready"
                 : "the lock keeps " + used + " shards until the sidecars of these pods are ready for " + wanted + ": "
-                        + names(left)
+                        + formatPodNames(left)
                         + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
     }
 
-    private static String modeChange(DistributedLock lock, List<Pod> left, Duration lease) {
+    private static String modeChangeMessage(DistributedLock lock, List<Pod> left, Duration lease) {
         return left.isEmpty()
-                ? "the lock starts in mode " + lock.getSpec().mode() + whenExpired(lease)
-                : "no new pod starts while these pods of an earlier lock run in another mode: " + names(left)
+                ? "the lock starts in mode " + lock.getSpec().mode() + leaseExpirySuffix(lease)
+                : "no new pod starts while these pods of an earlier lock run in another mode: " + formatPodNames(left)
                         + "; scale the lock's pods to zero, wait until it is Ready, and scale up";
     }
 
-    private static String whenExpired(Duration lease) {
+    private static String leaseExpirySuffix(Duration lease) {
         return " when all old leases have expired, in about " + DurationText.format(lease);
     }
 
-    static String names(List<Pod> pods) {
-        return ShardStatus.some(
+    static String formatPodNames(List<Pod> pods) {
+        return ShardStatus.joinAbbreviated(
                 pods.stream().map(pod -> pod.getMetadata().getName()).sorted().toList());
     }
 }

@@ -20,31 +20,31 @@ import java.util.List;
  * <p>A pod that misses the last step stays paused. A pod that misses all steps is kept from working alongside the
  * others by the roster, the list of the lock's pods on the Redis nodes.
  *
- * @param next the new shard count; 0 if it is not changing
- * @param awaited the pods that have not confirmed the new count yet
+ * @param newShardCount the new shard count; 0 if it is not changing
+ * @param unconfirmedPods the pods that have not confirmed the new count yet
  */
-record ShardResize(int next, List<Pod> awaited, boolean pauses) {
+record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean requiresPause) {
     static final ShardResize NONE = new ShardResize(0, List.of(), false);
 
-    static ShardResize of(int next, LockHolders pods) {
-        if (pods.living().stream().noneMatch(pod -> hasConfirmed(next, pods.lock(), pod))) {
-            return new ShardResize(next, pods.living(), false);
+    static ShardResize of(int newShardCount, LockHolders pods) {
+        if (pods.living().stream().noneMatch(pod -> hasConfirmedShardCount(newShardCount, pods.lock(), pod))) {
+            return new ShardResize(newShardCount, pods.living(), false);
         }
-        List<Pod> awaited = pods.living().stream()
-                .filter(pod -> takesPart(pods.lock(), pod) && !hasConfirmed(next, pods.lock(), pod))
+        List<Pod> unconfirmedPods = pods.living().stream()
+                .filter(pod -> mustConfirm(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
                 .toList();
-        return new ShardResize(next, awaited, awaited.isEmpty());
+        return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }
 
-    static boolean hasConfirmed(int next, String lock, Pod pod) {
-        return next > 0 && LockHolders.message(lock, pod).nextShards() == next;
+    static boolean hasConfirmedShardCount(int newShardCount, String lock, Pod pod) {
+        return newShardCount > 0 && LockHolders.message(lock, pod).nextShards() == newShardCount;
     }
 
     /**
      * Whether the resize must wait for this pod's confirmation. A pod whose claim the operator has withdrawn is
      * skipped, because it is frozen or disconnected and may never respond.
      */
-    private static boolean takesPart(String lock, Pod pod) {
+    private static boolean mustConfirm(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && LockHolders.condition(lock, pod)
                         .filter(it -> !ConditionReasons.SUPERSEDED.equals(it.getReason()))

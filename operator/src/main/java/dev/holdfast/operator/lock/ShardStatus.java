@@ -8,7 +8,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import java.util.List;
@@ -21,11 +21,11 @@ import java.util.stream.IntStream;
  * The mode-specific status of a lock of mode Shards. It records one Event for each pod that has acquired shards, and
  * one for each pod whose former shards now have no owner.
  */
-record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Suspension.Shown pause)
-        implements ModeStatus {
+record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, PauseController.PauseStatus pauseStatus)
+        implements ModeSpecificStatus {
 
-    /** The maximum number of pod names in a list. This many names of the maximum length fit into {@code heldBy}. */
-    static final int NAMED = 7;
+    /** The maximum number of pod names in a list. This many names of the maximum length fit into {@code formatHeldBy}. */
+    static final int MAX_LISTED_PODS = 7;
 
     @Override
     public List<Holder> holders() {
@@ -45,13 +45,13 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     }
 
     @Override
-    public Optional<LockNodes.Waiting> flaw() {
-        return division.change();
+    public Optional<LockNodes.Waiting> notReadyReason() {
+        return division.pendingChange();
     }
 
     @Override
     public Optional<DegradedCondition> degraded() {
-        return DegradedCondition.notReporting(pods);
+        return DegradedCondition.detectPodsNotReporting(pods);
     }
 
     /**
@@ -59,31 +59,31 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
      * into an Event.
      */
     @Override
-    public void afterWrite(EventRecorder events, Moved moved) {
-        announce(events, "Acquired", " acquired ", moved.acquired());
-        announce(events, "Released", " no longer holds ", moved.released());
-        degraded().ifPresent(it -> it.announce(events, lock));
+    public void afterWrite(EventRecorder events, HolderChanges holderChanges) {
+        recordEventPerPod(events, "Acquired", " acquired ", holderChanges.acquired());
+        recordEventPerPod(events, "Released", " no longer holds ", holderChanges.released());
+        degraded().ifPresent(it -> it.recordEventIfNewPods(events, lock));
     }
 
-    private void announce(EventRecorder events, String reason, String verb, List<Holder> changed) {
+    private void recordEventPerPod(EventRecorder events, String reason, String verb, List<Holder> changed) {
         byPod(changed)
                 .forEach((pod, its) -> events.normal(
                         lock,
                         reason,
                         shard(its.getFirst()) + "-" + its.getFirst().fencingToken(),
-                        pod + verb + named(its.stream().map(ShardStatus::shard).toList())));
+                        pod + verb + formatShardNumbers(its.stream().map(ShardStatus::shard).toList())));
     }
 
     @Override
-    public void describeHolders(Conditions conditions) {
-        describeOwners(conditions);
+    public void setHolderConditions(Conditions conditions) {
+        setHeldCondition(conditions);
         degraded().ifPresent(it -> it.addTo(conditions));
         if (lock.getSpec().shardHandOverTimeout() != null) {
             HandOverTimeoutCondition.addTo(conditions, pods, "shardHandOverTimeout");
         }
     }
 
-    private void describeOwners(Conditions conditions) {
+    private void setHeldCondition(Conditions conditions) {
         int count = shards();
         List<Holder> owners = holders();
         List<Integer> free = IntStream.range(0, count)
@@ -94,13 +94,13 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
             conditions.set("Held", true, "Held", "all " + count + " shards have an owner");
             return;
         }
-        String message = "no pod owns " + (owners.isEmpty() ? "any shard" : named(free) + " of " + count);
+        String message = "no pod owns " + (owners.isEmpty() ? "any shard" : formatShardNumbers(free) + " of " + count);
         int candidates = pods.candidates();
         if (!pods.notReporting().isEmpty()) {
             message += ", as far as the pods report; see the condition Degraded";
         } else if (lock.getSpec().suspends()) {
             message += ", because the lock has spec.suspend";
-        } else if (division.resize().pauses()) {
+        } else if (division.resize().requiresPause()) {
             message += ", because the number of shards changes";
         } else if (candidates == 0) {
             message += "; " + pods.howToGetCandidates();
@@ -111,7 +111,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     }
 
     @Override
-    public String advice() {
+    public String readyMessageSuffix() {
         int idle = pods.candidates() - shards();
         return idle <= 0
                 ? ""
@@ -120,19 +120,19 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     }
 
     @Override
-    public String heldBy(List<Holder> owners) {
-        return some(byPod(owners).entrySet().stream()
+    public String formatHeldBy(List<Holder> owners) {
+        return joinAbbreviated(byPod(owners).entrySet().stream()
                 .map(pod -> pod.getKey() + " (" + pod.getValue().size() + ')')
                 .toList());
     }
 
     /** Joins the first few names, followed by "and N more" if the list is longer. */
-    static String some(List<String> names) {
-        String named = names.stream().limit(NAMED).collect(joining(", "));
-        return names.size() > NAMED ? named + " and " + (names.size() - NAMED) + " more" : named;
+    static String joinAbbreviated(List<String> names) {
+        String named = names.stream().limit(MAX_LISTED_PODS).collect(joining(", "));
+        return names.size() > MAX_LISTED_PODS ? named + " and " + (names.size() - MAX_LISTED_PODS) + " more" : named;
     }
 
-    private static String named(List<Integer> numbers) {
+    private static String formatShardNumbers(List<Integer> numbers) {
         return numbers.stream()
                 .map(String::valueOf)
                 .collect(joining(", ", numbers.size() == 1 ? "shard " : "shards ", ""));
@@ -147,6 +147,6 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     }
 
     private static int shard(Holder owner) {
-        return LockHistory.slot(owner.slot());
+        return LockHistory.slotOrZero(owner.slot());
     }
 }

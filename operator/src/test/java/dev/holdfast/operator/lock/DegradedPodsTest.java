@@ -19,10 +19,10 @@ class DegradedPodsTest {
     void fieldNamesThePodsWhateverTheMessageSays() {
         DistributedLock lock = new DistributedLock();
         lock.setStatus(status("PodNotReporting", "a", "b"));
-        assertThat(DegradedCondition.namedAsNotReporting(lock)).containsExactlyInAnyOrder("a", "b");
+        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).containsExactlyInAnyOrder("a", "b");
 
         lock.setStatus(status("ReadinessGateMissing", "a", "b"));
-        assertThat(DegradedCondition.namedAsNotReporting(lock)).isEmpty();
+        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).isEmpty();
     }
 
     @Test
@@ -46,11 +46,11 @@ class DegradedPodsTest {
     void statusIsNotWrittenAgainBecauseAnOlderDefinitionHasPrunedTheField() {
         DistributedLockStatus wanted = status("PodNotReporting", "a");
 
-        assertThat(LockStatus.isStored(wanted, wanted)).isTrue();
-        assertThat(LockStatus.isStored(wanted, status("PodNotReporting"))).isTrue();
-        assertThat(LockStatus.isStored(wanted, status("PodNotReporting", "b"))).isFalse();
-        assertThat(LockStatus.isStored(wanted, status("HolderIdle"))).isFalse();
-        assertThat(LockStatus.isStored(status("PodNotReporting"), wanted)).isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, wanted)).isTrue();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting"))).isTrue();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting", "b"))).isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("HolderIdle"))).isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(status("PodNotReporting"), wanted)).isFalse();
     }
 
     private static DistributedLockStatus status(String reason, String... pods) {

@@ -187,7 +187,7 @@ class LockHistoryTest {
     private static void assertNoOverlap(List<Turn> turns) {
         Map<Integer, List<String>> times = new HashMap<>();
         for (Turn turn : turns) {
-            times.computeIfAbsent(LockHistory.slot(turn.slot()), _ -> new ArrayList<>())
+            times.computeIfAbsent(LockHistory.slotOrZero(turn.slot()), _ -> new ArrayList<>())
                     .addAll(List.of(turn.since(), Objects.requireNonNullElse(turn.until(), "9999")));
         }
         times.values().forEach(ofSlot -> assertThat(ofSlot).isSorted());
@@ -222,7 +222,7 @@ class LockHistoryTest {
                         hold.token(),
                         hold.since()))
                 .toList();
-        history = LockHistory.next(history, known, holders, new TurnEnds(spec, present, now));
+        history = LockHistory.next(history, known, holders, new TermEndReasons(spec, present, now));
         known = holders;
         return history;
     }

@@ -13,7 +13,7 @@ import dev.holdfast.kit.ModeTable;
 import dev.holdfast.kit.ModeTable.Cell;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.sidecar.config.LockConfig;
@@ -152,13 +152,13 @@ class ModeTableLocksTest {
 
     /** The file in the Secret that the operator writes for the lock. */
     private static String file(DistributedLock lock, LockFile.Nodes nodes) {
-        Division division = new Division(
+        LockLayout lockLayout = new LockLayout(
                 new LockNodes.Ready(nodes, true, ""),
                 Objects.requireNonNullElse(lock.getSpec().shards(), 0),
                 Optional.empty(),
                 lock.getSpec().leaseDuration());
         return SecretStore.decodedValue(
-                new LockResources(lock).configuration(nodes, division, false, SidecarVersions.ANY), "modes.json");
+                new LockResources(lock).configurationSecret(nodes, lockLayout, false, SidecarCompatibility.ANY_VERSION), "modes.json");
     }
 
     private static LockFile.Nodes nodes(Optional<Sharing> sharing) {

@@ -214,7 +214,7 @@ class NodeSetMigrationTest {
 
     private LockNodes check(Optional<String> configuration, LockNodes found, Pod... pods) {
         LockNodes nodes =
-                migration.check(lock, configuration, found, SET_CREATED, LockHolders.of("payments", List.of(pods)));
+                migration.usableNodes(lock, configuration, found, SET_CREATED, LockHolders.of("payments", List.of(pods)));
         show(nodes);
         return nodes;
     }

@@ -51,7 +51,7 @@ class OutageTest {
 
         assertThat(outage.condition().reason()).isEqualTo(reason);
         assertThat(outage.condition().message()).contains(words);
-        assertThat(outage.grace()).hasSeconds(seconds);
+        assertThat(outage.gracePeriod()).hasSeconds(seconds);
     }
 
     @ParameterizedTest
@@ -133,20 +133,20 @@ class OutageTest {
         Optional<Outage> first = outage("service", "holds unready, unready", ALONE);
         Optional<Outage> second = outage("service", "unready, holds unready", ALONE);
 
-        assertThat(timers.remainingGrace(lock, first)).contains(Duration.ofSeconds(30));
+        assertThat(timers.remainingGracePeriod(lock, first)).contains(Duration.ofSeconds(30));
         clock.set(Duration.ofSeconds(29).toNanos());
-        assertThat(timers.remainingGrace(lock, second)).contains(Duration.ofSeconds(1));
+        assertThat(timers.remainingGracePeriod(lock, second)).contains(Duration.ofSeconds(1));
         clock.set(Duration.ofSeconds(30).toNanos());
-        assertThat(timers.remainingGrace(lock, second)).isEmpty();
-        assertThat(timers.remainingGrace(lock, Optional.empty())).isEmpty();
-        assertThat(timers.remainingGrace(lock, first)).contains(Duration.ofSeconds(30));
+        assertThat(timers.remainingGracePeriod(lock, second)).isEmpty();
+        assertThat(timers.remainingGracePeriod(lock, Optional.empty())).isEmpty();
+        assertThat(timers.remainingGracePeriod(lock, first)).contains(Duration.ofSeconds(30));
     }
 
     @Test
     void aNewLeaderOfTheOperatorKeepsTheReport() {
         Optional<Outage> outage = outage("service", "holds unready", ALONE);
 
-        assertThat(new OutageTimers(() -> 0).remainingGrace(lockWithReason("HolderNotReady"), outage))
+        assertThat(new OutageTimers(() -> 0).remainingGracePeriod(lockWithReason("HolderNotReady"), outage))
                 .isEmpty();
     }
 

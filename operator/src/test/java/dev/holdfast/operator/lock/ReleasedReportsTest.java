@@ -22,7 +22,7 @@ class ReleasedReportsTest {
         LockHolders pods = LockHolders.of("web", List.of(pod("stale-claim")));
 
         assertThat(pods.holds()).hasSize(1);
-        assertThat(ClaimCheck.asRecorded(lock, pods).holds()).isEmpty();
+        assertThat(ClaimVerifier.applyRecordedResults(lock, pods).holds()).isEmpty();
     }
 
     @Test
@@ -33,7 +33,7 @@ class ReleasedReportsTest {
 
     @Test
     void statusNamesThePodsThatDoNotReport() {
-        assertThat(DegradedCondition.namedAsNotReporting(lock)).containsExactlyInAnyOrder("web-1", "web-2");
+        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).containsExactlyInAnyOrder("web-1", "web-2");
     }
 
     @Test

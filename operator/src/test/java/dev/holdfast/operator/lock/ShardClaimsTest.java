@@ -133,7 +133,7 @@ class ShardClaimsTest {
                         hold.since()))
                 .toList();
         history = LockHistory.next(
-                history, known, holders, new TurnEnds(lock.getSpec(), owners, START.plusSeconds(second)));
+                history, known, holders, new TermEndReasons(lock.getSpec(), owners, START.plusSeconds(second)));
         known = holders;
     }
 

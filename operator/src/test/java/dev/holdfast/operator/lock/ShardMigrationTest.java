@@ -13,7 +13,7 @@ import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.LeaseExpiryWait;
-import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -178,20 +178,20 @@ class ShardMigrationTest {
 
     /** The number in force and the reason of Ready. Writes both into the status, like the reconciler. */
     private String check(String configuration, Pod... pods) {
-        Division division = migration.check(
+        LockLayout lockLayout = migration.decideLayout(
                 lock,
                 Optional.of(configuration).filter(text -> !text.isEmpty()),
                 recorded.filter(_ -> !configuration.isEmpty()),
                 nodes,
                 LockHolders.of("orders", List.of(pods)));
-        recorded = Optional.of(division.longestLease());
-        String reason = division.nodes() instanceof Waiting waiting
+        recorded = Optional.of(lockLayout.maxHeldLeaseDuration());
+        String reason = lockLayout.nodes() instanceof Waiting waiting
                 ? waiting.reason()
-                : division.change().map(Waiting::reason).orElse("Ready");
+                : lockLayout.pendingChange().map(Waiting::reason).orElse("Ready");
         var ready = new ConditionBuilder().withType("Ready").withReason(reason).build();
         lock.setStatus(new DistributedLockStatus(
-                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, division.shards()));
-        return division.shards() + " " + reason;
+                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, lockLayout.shards()));
+        return lockLayout.shards() + " " + reason;
     }
 
     private static Ready ready(Optional<Sharing> sharing) {

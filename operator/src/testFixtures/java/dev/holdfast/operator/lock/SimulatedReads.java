@@ -37,7 +37,7 @@ final class SimulatedReads extends LiveReads {
         return read(
                 world.bug() == PlantedBug.READS_FROM_CACHE
                         ? cached
-                        : world.api().pod(Routing.name(cached)));
+                        : world.api().pod(Routing.podName(cached)));
     }
 
     @Override

@@ -17,12 +17,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls the operator's real decisions in the order of {@link LockReconciliation}, {@link ClaimCheck} and
- * {@link LockReconciler#showHolders}, and only when the operator would. Change it when their order changes.
+ * Calls the operator's real decisions in the order of {@link LockReconciliation}, {@link ClaimVerifier} and
+ * {@link LockReconciler#syncEndpoints}, and only when the operator would. Change it when their order changes.
  */
 final class SimulatedReconciler {
 
-    private static final UsedNodes NODES = new UsedNodes(new ResourceID("nodes"), "nodes", Optional.empty());
+    private static final NodeSetInUse NODES = new NodeSetInUse(new ResourceID("nodes"), "nodes", Optional.empty());
     private static final Duration RESYNC_PERIOD = Duration.ofMinutes(2);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
     private static final Duration STALE_CACHE_RETRY = Duration.ofSeconds(5);
@@ -32,10 +32,10 @@ final class SimulatedReconciler {
     private final String replica;
     private final SimulatedCaches caches;
     private final SimulatedWrites writes;
-    private final Traffic traffic;
+    private final TrafficRouter trafficRouter;
     private final OfflineHandoverRequester handover;
     private final OutageTimers outages;
-    private @Nullable ClaimWatch claims;
+    private @Nullable ClaimTracker claims;
 
     /** When the next reconciliation is due, in nanoseconds. */
     private long dueAt;
@@ -51,7 +51,7 @@ final class SimulatedReconciler {
         this.caches = caches;
         this.writes = new SimulatedWrites(world, replica, caches, invariants);
         SimulatedReads reads = new SimulatedReads(world, replica);
-        this.traffic = new Traffic(reads, world.time()::nanos);
+        this.trafficRouter = new TrafficRouter(reads, world.time()::nanos);
         this.handover = new OfflineHandoverRequester(reads, world.time());
         this.outages = new OutageTimers(world.time()::nanos);
     }
@@ -95,14 +95,14 @@ final class SimulatedReconciler {
     }
 
     private void readRedis() {
-        ClaimWatch watch = claims;
+        ClaimTracker watch = claims;
         long now = world.time().nanos();
         if (watch != null && watch.expireRenewals(now)) {
             onEvent();
         }
-        if (watch != null && watch.isDue(now)) {
-            ClaimWatch.Reports reports = watch.beginReading(now);
-            if (reachesRedis() && watch.endReading(reports, world.redis(), now)) {
+        if (watch != null && watch.isReadDue(now)) {
+            ClaimTracker.ReportSnapshot reportSnapshot = watch.beginRead(now);
+            if (reachesRedis() && watch.completeRead(reportSnapshot, world.redis(), now)) {
                 onEvent();
             }
         }
@@ -111,7 +111,7 @@ final class SimulatedReconciler {
     private void run(DistributedLock lock) {
         LockHolders holders = readHolders(lock);
         writes.withdrawClaims(holders);
-        Traffic.Marker marker = this::mark;
+        TrafficRouter.UnreachableMarker marker = this::mark;
         route(
                 lock,
                 holders,
@@ -127,11 +127,11 @@ final class SimulatedReconciler {
 
         AcrossClusters alone = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
         Optional<Outage> outage = Outage.of(lock.getSpec(), holders, alone, succession::whyUnreadyHolderStays);
-        Optional<Duration> grace = outages.remainingGrace(lock, outage);
+        Optional<Duration> grace = outages.remainingGracePeriod(lock, outage);
         grace.ifPresent(this::requeue);
         var degraded = DegradedCondition.of(lock.getSpec(), holders, outage.filter(_ -> grace.isEmpty()));
         if (!writes.writeStatus(lock, holders, hasQuorum, degraded)) {
-            requeue(LockStatus.CACHE_DELAY);
+            requeue(LockStatusWriter.CACHE_SYNC_DELAY);
         }
         if (!hasQuorum) {
             requeue(POLL_INTERVAL);
@@ -147,11 +147,11 @@ final class SimulatedReconciler {
     }
 
     private LockHolders readHolders(DistributedLock lock) {
-        LockHolders rest = ClaimCheck.asRecorded(lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders rest = ClaimVerifier.applyRecordedResults(lock, LockHolders.of(LOCK, caches.pods));
         if (claims == null) {
-            claims = new ClaimWatch(
+            claims = new ClaimTracker(
                     NODES,
-                    DegradedCondition.namedAsNotReporting(lock),
+                    DegradedCondition.podsListedAsNotReporting(lock),
                     rest.renewing(),
                     world.time().nanos());
         }
@@ -163,8 +163,8 @@ final class SimulatedReconciler {
     }
 
     private void route(
-            DistributedLock lock, LockHolders holders, Optional<Traffic.Marker> marker, boolean isHandingOver) {
-        traffic.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
+            DistributedLock lock, LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandingOver) {
+        trafficRouter.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
                     if (isHandingOver && targets.isEmpty()) {
                         requeue(LockHolders.HANDOVER);
                     } else {
@@ -183,18 +183,18 @@ final class SimulatedReconciler {
         }
     }
 
-    /** One second of a stand-in's work. Like {@link HolderSweep}, it acts only if a pod has changed. */
+    /** One second of a stand-in's work. Like {@link EndpointSync}, it acts only if a pod has changed. */
     void syncEndpoints() {
         if (syncedVersion == caches.podsVersion || !caches.canRoute()) {
             return;
         }
         syncedVersion = caches.podsVersion;
-        LockHolders holders = ClaimCheck.asRecorded(caches.lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders holders = ClaimVerifier.applyRecordedResults(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
         if (!holders.holds().isEmpty()) {
             Routing routing = Routing.decide(
                     caches.lock.getSpec(), holders, Set.of(), world.time().instant());
-            writes.expose(holders, routing.targets());
+            writes.expose(holders, routing.targetPods());
         }
     }
 }

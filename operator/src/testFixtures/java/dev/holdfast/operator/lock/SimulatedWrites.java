@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The simulated API writes of one operator replica, mirroring {@link LockObjects}, {@code PodPatches} and
- * {@link LockStatus}. It skips writes that its caches show as already applied.
+ * The simulated API writes of one operator replica, mirroring {@link LockResourceApplier}, {@code PodPatches} and
+ * {@link LockStatusWriter}. It skips writes that its caches show as already applied.
  */
 record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches caches, TrafficInvariants invariants) {
 
@@ -32,7 +32,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
     }
 
     private void withdraw(Pod cached, String message) {
-        String name = Routing.name(cached);
+        String name = Routing.podName(cached);
         String version = world.api().pod(name).getMetadata().getResourceVersion();
         if (!version.equals(cached.getMetadata().getResourceVersion())) {
             return;
@@ -51,7 +51,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
     void expose(LockHolders pods, List<Pod> targets) {
         Map<String, Boolean> endpoints = new TreeMap<>();
         targets.forEach(pod -> endpoints.put(
-                Routing.name(pod),
+                Routing.podName(pod),
                 SimulatedApi.isTrue(pod, "Ready") && pod.getMetadata().getDeletionTimestamp() == null));
         if (world.schedule().exposed() == Exposure.SERVICE && !endpoints.equals(caches.endpoints)) {
             world.logEvent(replica + " writes the endpoints " + endpoints);
@@ -63,7 +63,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
             if (SimulatedApi.hasHolderLabel(pod) != isTarget) {
                 world.api()
                         .patch(
-                                Routing.name(pod),
+                                Routing.podName(pod),
                                 it -> it.getMetadata()
                                         .getLabels()
                                         .compute(PodContract.holderLabel(LOCK), (_, _) -> isTarget ? "true" : null));
@@ -72,7 +72,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
     }
 
     void annotate(Pod pod, Map<String, String> annotations) {
-        String name = Routing.name(pod);
+        String name = Routing.podName(pod);
         String resign = PodContract.resignAnnotation(LOCK);
         if (annotations.containsKey(resign)) {
             world.logEvent(replica + " requests a hand-over of " + name + ": " + annotations.get(resign));
@@ -92,7 +92,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         degraded.ifPresent(it -> it.addTo(conditions));
         List<Holder> holders = pods.holds().stream()
                 .map(hold -> new Holder(
-                        Routing.name(hold.pod()),
+                        Routing.podName(hold.pod()),
                         hold.pod().getMetadata().getUid(),
                         hold.slot(),
                         hold.token(),
@@ -101,9 +101,9 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
                 .toList();
         var history = LockHistory.next(
                 before.map(DistributedLockStatus::history).orElse(List.of()),
-                before.map(LockStatus::holders).orElse(List.of()),
+                before.map(LockStatusWriter::holders).orElse(List.of()),
                 holders,
-                new TurnEnds(lock.getSpec(), pods, world.time().instant()));
+                new TermEndReasons(lock.getSpec(), pods, world.time().instant()));
         List<String> named = degraded.map(DegradedCondition::pods).orElse(List.of());
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(), null, holders, null, 0, 0, 1, history, null, null, null, null, null, named);

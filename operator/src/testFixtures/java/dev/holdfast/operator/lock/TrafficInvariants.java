@@ -216,7 +216,7 @@ final class TrafficInvariants {
     private boolean isExplained(SimulatedSidecar sidecar) {
         DistributedLockStatus status = world.api().lock().getStatus();
         return status != null
-                && (DegradedCondition.isShown(world.api().lock(), Set.of(SimulatedWrites.NO_QUORUM))
+                && (DegradedCondition.statusHasAnyReason(world.api().lock(), Set.of(SimulatedWrites.NO_QUORUM))
                         || (sidecar.hold().isPresent()
                                 && !isHealthy(sidecar.pod)
                                 && status.degradedPods() != null

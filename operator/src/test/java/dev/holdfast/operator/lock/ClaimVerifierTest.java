@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-class ClaimCheckTest {
+class ClaimVerifierTest {
 
     private final CompletableFuture<Void> endOfHang = new CompletableFuture<>();
     private final AtomicInteger readingsOfHanging = new AtomicInteger();
@@ -29,7 +29,7 @@ class ClaimCheckTest {
     void setWhoseReadingHangsDelaysNoOtherSet() {
         AtomicLong clock = new AtomicLong();
         try (RedisNodeClient nodes = new RedisNodeClient()) {
-            ClaimCheck check = new ClaimCheck(
+            ClaimVerifier check = new ClaimVerifier(
                     new NodeBars(nodes, _ -> NodeClient.Credentials.NONE),
                     () -> clock.addAndGet(Duration.ofMinutes(1).toNanos()),
                     _ -> true,
@@ -60,11 +60,11 @@ class ClaimCheckTest {
         return Optional.empty();
     }
 
-    private static void watch(ClaimCheck check, String set) {
+    private static void watch(ClaimVerifier check, String set) {
         DistributedLock lock = ShardedPods.lock("{leaseDuration: 10s}");
         lock.getMetadata().setNamespace(set);
         Pod pod = ShardedPods.running("orders-1", ShardedPods.AFTER_LOCK_CREATION, "");
-        UsedNodes nodes = new UsedNodes(new ResourceID(set, set), set, Optional.empty());
+        NodeSetInUse nodes = new NodeSetInUse(new ResourceID(set, set), set, Optional.empty());
         check.check(lock, Optional.of(nodes), LockHolders.of("orders", Set.of(pod)), 1);
     }
 }

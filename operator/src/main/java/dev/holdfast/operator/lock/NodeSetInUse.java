@@ -23,20 +23,20 @@ import java.util.regex.Pattern;
  * @param uid the uid of the node set, or of a logical set on its Redis nodes
  * @param cluster the name of this cluster, if it shares the set with others
  */
-record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
+record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
 
     /**
      * Validates a uid from a lock's configuration. Users can edit that configuration, and the locks of all namespaces
      * are read over one connection.
      */
-    private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
+    private static final Pattern VALID_UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
     /**
      * Determines the node set that the lock's sidecars use. Empty if it was deleted or is unknown.
      *
      * @param configuration the configuration that the lock's sidecars read last
      */
-    static Optional<UsedNodes> of(
+    static Optional<NodeSetInUse> of(
             DistributedLock lock,
             LockNodes nodes,
             Optional<String> configuration,
@@ -45,34 +45,34 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
             NodeSetSettings settings) {
         String namespace = lock.getMetadata().getNamespace();
         if (nodes instanceof LockNodes.Ready ready) {
-            return Optional.of(told(namespace, ready.nodes(), settings));
+            return Optional.of(fromLockFileNodes(namespace, ready.nodes(), settings));
         }
         if (configuration.isEmpty()) {
-            return sets.list(namespace, set -> isNamedByAll(set, pods))
+            return sets.list(namespace, set -> isAssignedToAllPods(set, pods))
                     .findAny()
-                    .map(set -> new UsedNodes(
+                    .map(set -> new NodeSetInUse(
                             ResourceID.fromResource(set),
                             NodeSetNames.uid(set),
                             Optional.of(settings.clusterName()).filter(NodeSetNames.sharingClusters(set)::contains)));
         }
         return configuration
-                .flatMap(UsedNodes::nodesIn)
-                .filter(old -> UID.matcher(old.uid()).matches())
-                .flatMap(old -> Optional.of(told(namespace, old, settings))
+                .flatMap(NodeSetInUse::parseNodes)
+                .filter(old -> VALID_UID.matcher(old.uid()).matches())
+                .flatMap(old -> Optional.of(fromLockFileNodes(namespace, old, settings))
                         .filter(used -> sets.get(used.set)
                                 .filter(set -> NodeSetNames.addresses(set).equals(old.addresses()))
                                 .isPresent()));
     }
 
-    private static UsedNodes told(String namespace, LockFile.Nodes nodes, NodeSetSettings settings) {
+    private static NodeSetInUse fromLockFileNodes(String namespace, LockFile.Nodes nodes, NodeSetSettings settings) {
         boolean isOnCluster = nodes.name().equals(PodContract.CLUSTER_NODE_SET);
-        return new UsedNodes(
+        return new NodeSetInUse(
                 new ResourceID(nodes.name(), isOnCluster ? settings.operatorNamespace() : namespace),
                 nodes.uid(),
                 nodes.sharing().map(Sharing::cluster));
     }
 
-    private static Optional<LockFile.Nodes> nodesIn(String configuration) {
+    private static Optional<LockFile.Nodes> parseNodes(String configuration) {
         try {
             return Optional.of(LockFile.ofJson(Json.parseObject(configuration)).nodeSet());
         } catch (IllegalArgumentException _) {
@@ -84,7 +84,7 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
      * Whether the webhook assigned this node set, and not an earlier one of the same name, to the lock's pods. This
      * identifies the set after the pods' configuration was deleted together with an earlier lock.
      */
-    private static boolean isNamedByAll(RedisNodeSet set, LockHolders pods) {
+    private static boolean isAssignedToAllPods(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();
         return pods.living().stream().anyMatch(pod -> pods.isOn(name, pod))
                 && !pods.runsSidecarOfAnother(
@@ -92,7 +92,7 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
     }
 
     /** The holder name under which the Redis nodes know a pod of this cluster. */
-    String holder(String pod) {
+    String holderName(String pod) {
         return cluster.map(name -> Sharing.holder(pod, name)).orElse(pod);
     }
 }

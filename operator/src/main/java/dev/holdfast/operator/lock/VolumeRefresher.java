@@ -24,23 +24,23 @@ import java.util.regex.Pattern;
  * <p>The kubelet may not have the new Secret yet, so the operator makes several attempts. Their number is limited,
  * because an older sidecar never confirms the change.
  */
-record PodNudges(PodPatches patches, Clock wallClock) {
+record VolumeRefresher(PodPatches patches, Clock wallClock) {
 
     /** The delay between attempts. By then, a sidecar has read its files and reported. */
-    private static final Duration AGAIN = Duration.ofSeconds(3);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(3);
 
-    private static final int TRIES = 3;
+    private static final int MAX_ATTEMPTS = 3;
 
     /**
      * The maximum number of pods that are annotated at a time. The others follow once these have the change, or get it
      * from the kubelet's periodic sync within a minute.
      */
-    private static final int AT_A_TIME = 20;
+    private static final int BATCH_SIZE = 20;
 
     /**
      * The format of the annotation: the lock's generation, the number of the attempt, and its time in epoch seconds.
      */
-    private static final Pattern NUDGE = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
+    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
 
     /**
      * Triggers a refresh in the pods that have not yet seen the lock's pause or resume. Call it after the Secret is
@@ -48,51 +48,51 @@ record PodNudges(PodPatches patches, Clock wallClock) {
      *
      * @return the delay until the next call; empty if no attempt is left
      */
-    Optional<Duration> send(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
+    Optional<Duration> triggerRefresh(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
         boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
         // A pause in another cluster does not change this lock's generation, so it uses the placeholder 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
-        return send(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
+        return triggerRefresh(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
     }
 
     /**
      * Triggers a refresh in the pods of a lock with shards that have not yet seen a pause, a resume, or the current
      * step of a resize. Each step has its own attempts.
      */
-    Optional<Duration> send(DistributedLock lock, LockHolders pods, ShardResize resize) {
-        boolean isPaused = lock.getSpec().suspends() || resize.pauses();
-        int step = resize.pauses() ? 2 : resize.next() > 0 ? 1 : 0;
+    Optional<Duration> triggerRefresh(DistributedLock lock, LockHolders pods, ShardResize resize) {
+        boolean isPaused = lock.getSpec().suspends() || resize.requiresPause();
+        int step = resize.requiresPause() ? 2 : resize.newShardCount() > 0 ? 1 : 0;
         Predicate<Pod> isBehind = step == 1
-                ? resize.awaited()::contains
+                ? resize.unconfirmedPods()::contains
                 : pod -> LockHolders.condition(pods.lock(), pod).isPresent()
                         && (isPaused != pods.isSuspended(pod)
                                 || (step == 0
-                                        && ShardResize.hasConfirmed(
+                                        && ShardResize.hasConfirmedShardCount(
                                                 Objects.requireNonNullElse(
                                                         lock.getSpec().shards(), 0),
                                                 pods.lock(),
                                                 pod)));
-        return send(pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
+        return triggerRefresh(pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
     }
 
-    private Optional<Duration> send(LockHolders pods, Predicate<Pod> isBehind, long generation) {
+    private Optional<Duration> triggerRefresh(LockHolders pods, Predicate<Pod> isBehind, long generation) {
         List<Pod> behind = pods.living().stream()
-                .filter(isBehind.or(pod -> mayNotReport(pods, pod)))
+                .filter(isBehind.or(pod -> mayBeUnableToReport(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
-                .limit(AT_A_TIME)
+                .limit(BATCH_SIZE)
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {
-            isAnyLeft |= send(pod, PodContract.nudgeAnnotation(pods.lock()), generation);
+            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lock()), generation);
         }
-        return isAnyLeft ? Optional.of(AGAIN) : Optional.empty();
+        return isAnyLeft ? Optional.of(RETRY_DELAY) : Optional.empty();
     }
 
     /**
      * Whether the pod was refreshed before and has not reported since the operator withdrew its claim. Such a sidecar
      * may be paused without being able to report it, and would otherwise learn of the resume up to a minute late.
      */
-    private static boolean mayNotReport(LockHolders pods, Pod pod) {
+    private static boolean mayBeUnableToReport(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lock()))
                 && LockHolders.condition(pods.lock(), pod)
                         .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
@@ -100,14 +100,14 @@ record PodNudges(PodPatches patches, Clock wallClock) {
     }
 
     /** Updates the pod's annotation if an attempt is due. Returns whether any attempts remain. */
-    private boolean send(Pod pod, String annotation, long generation) {
-        Matcher last = NUDGE.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
+    private boolean triggerRefresh(Pod pod, String annotation, long generation) {
+        Matcher last = ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
         int tries = last.matches() && Long.parseLong(last.group(1)) == generation ? Integer.parseInt(last.group(2)) : 0;
         long now = wallClock.instant().getEpochSecond();
-        if (tries == 0 || (tries < TRIES && Math.abs(now - Long.parseLong(last.group(3))) >= AGAIN.toSeconds())) {
+        if (tries == 0 || (tries < MAX_ATTEMPTS && Math.abs(now - Long.parseLong(last.group(3))) >= RETRY_DELAY.toSeconds())) {
             tries++;
             patches.annotate(pod, annotation, generation + " " + tries + ' ' + now);
         }
-        return tries < TRIES;
+        return tries < MAX_ATTEMPTS;
     }
 }

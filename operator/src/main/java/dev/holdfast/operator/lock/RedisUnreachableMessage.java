@@ -13,21 +13,21 @@ import java.util.regex.Pattern;
  * Builds the status message for a lock whose Redis nodes have a quorum that none of its sidecars can reach. It uses the
  * connection failures that the sidecars report. Sidecars up to version 0.0.5 report none.
  */
-final class UnreachableNodes {
+final class RedisUnreachableMessage {
 
     /**
      * Matches the Service address of a Redis node that the operator manages. The groups are Service, namespace and
      * port.
      */
-    private static final Pattern NODE = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
+    private static final Pattern MANAGED_NODE_ADDRESS = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
 
-    private UnreachableNodes() {}
+    private RedisUnreachableMessage() {}
 
     static String message(LockHolders pods, List<String> addresses) {
         Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.living().stream()
                 .flatMap(pod -> LockHolders.message(pods.lock(), pod).connectionFailure().stream())
                 .toList());
-        String nodes = describe(addresses);
+        String nodes = describeAddresses(addresses);
         return "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; "
                 + seen.map(failure -> advice(failure, nodes))
                         .orElse("a NetworkPolicy may block egress from the lock's pods to the cluster's DNS or to "
@@ -52,10 +52,10 @@ final class UnreachableNodes {
         };
     }
 
-    private static String describe(List<String> addresses) {
-        Matcher first = NODE.matcher(addresses.getFirst());
+    private static String describeAddresses(List<String> addresses) {
+        Matcher first = MANAGED_NODE_ADDRESS.matcher(addresses.getFirst());
         boolean differOnlyByService = first.matches()
-                && addresses.stream().allMatch(NODE.asMatchPredicate())
+                && addresses.stream().allMatch(MANAGED_NODE_ADDRESS.asMatchPredicate())
                 && addresses.stream()
                         .allMatch(address -> address.endsWith(first.group().substring(first.end(1))));
         return differOnlyByService

@@ -26,35 +26,35 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** Writes the status of a lock of any mode, which shows whether pods can acquire the lock and which pods hold it. */
-final class LockStatus {
+final class LockStatusWriter {
 
     /**
      * How long all sidecars must lack a quorum before the status reports the Redis nodes as unreachable. A sidecar
      * briefly has no quorum after it starts, and the operator's view of the nodes may be stale.
      */
-    static final Duration CUT_OFF = Duration.ofSeconds(10);
+    static final Duration NO_QUORUM_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /**
      * The time within which the cache usually reflects a status write. It serves as a requeue delay, because a status
      * change triggers no reconciliation.
      */
-    static final Duration CACHE_DELAY = Duration.ofMillis(200);
+    static final Duration CACHE_SYNC_DELAY = Duration.ofMillis(200);
 
-    private static final DistributedLockStatus NO_STATUS =
+    private static final DistributedLockStatus EMPTY_STATUS =
             new DistributedLockStatus(List.of(), null, null, null, 0, 0, 0);
 
     private final KubernetesClient client;
     private final EventRecorder events;
     private final Clock wallClock;
 
-    LockStatus(KubernetesClient client, EventRecorder events, Clock wallClock) {
+    LockStatusWriter(KubernetesClient client, EventRecorder events, Clock wallClock) {
         this.client = client;
         this.events = events;
         this.wallClock = wallClock;
     }
 
     /** Updates the status of a lock that has no Secret. */
-    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeStatus mode) {
+    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeSpecificStatus mode) {
         return write(lock, Optional.empty(), nodes, pods, across, mode);
     }
 
@@ -70,23 +70,23 @@ final class LockStatus {
             LockNodes nodes,
             LockHolders pods,
             AcrossClusters across,
-            ModeStatus mode) {
-        String restart = secret.map(it -> OutdatedSidecars.advice(it, pods)).orElse("");
+            ModeSpecificStatus mode) {
+        String restart = secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
         return write(
                 lock,
                 pods,
                 across,
                 mode,
-                conditions -> describeNodes(
-                        nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), restart, conditions));
+                conditions -> setReadyConditions(
+                        nodes, pods, mode.notReadyReason().or(across::notNamed), mode.readyMessageSuffix(), restart, conditions));
     }
 
     /**
      * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
      * is paused or its spec has changed, because that needs a full reconciliation.
      */
-    void writeHolders(DistributedLock lock, LockHolders pods, AcrossClusters across, ModeStatus mode) {
-        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
+    void writeHolders(DistributedLock lock, LockHolders pods, AcrossClusters across, ModeSpecificStatus mode) {
+        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         if (before.observedGeneration() == lock.getMetadata().getGeneration()
                 && !Boolean.TRUE.equals(before.barred())) {
             write(
@@ -105,26 +105,26 @@ final class LockStatus {
             DistributedLock lock,
             LockHolders pods,
             AcrossClusters across,
-            ModeStatus mode,
-            Consumer<Conditions> describeNodes) {
-        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
+            ModeSpecificStatus mode,
+            Consumer<Conditions> setReadyConditions) {
+        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
         List<Holder> holders = mode.holders();
-        List<Holder> everywhere = withOtherCluster(holders, across.elsewhere());
-        ModeStatus.Moved moved = new ModeStatus.Moved(
+        List<Holder> everywhere = withRemoteHolder(holders, across.elsewhere());
+        ModeSpecificStatus.HolderChanges holderChanges = new ModeSpecificStatus.HolderChanges(
                 LockHistory.acquisitions(history, known, holders),
                 known.stream()
-                        .filter(old -> holders.stream().noneMatch(now -> slot(now) == slot(old)))
+                        .filter(old -> holders.stream().noneMatch(current -> slot(current) == slot(old)))
                         .toList());
 
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
-        describeNodes.accept(conditions);
-        mode.describeHolders(conditions);
+        setReadyConditions.accept(conditions);
+        mode.setHolderConditions(conditions);
         across.addTo(conditions);
-        Optional<SuspendedCondition> suspended = mode.pause().condition();
-        suspended.ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isProven(), it.reason(), it.message()));
+        Optional<SuspendedCondition> suspended = mode.pauseStatus().condition();
+        suspended.ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isConfirmed(), it.reason(), it.message()));
 
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
@@ -132,25 +132,25 @@ final class LockStatus {
                         ? null
                         : holders.stream().findFirst().or(across::elsewhere).orElse(null),
                 holders,
-                everywhere.isEmpty() ? null : mode.heldBy(everywhere),
+                everywhere.isEmpty() ? null : mode.formatHeldBy(everywhere),
                 pods.candidates(),
-                before.transitions() + moved.acquired().size(),
+                before.transitions() + holderChanges.acquired().size(),
                 generation,
                 LockHistory.next(
                         history,
-                        withOtherCluster(known, Optional.ofNullable(before.holder())),
+                        withRemoteHolder(known, Optional.ofNullable(before.holder())),
                         everywhere,
-                        new TurnEnds(lock.getSpec(), pods, wallClock.instant())),
-                mode.pause().isBarred() ? true : null,
+                        new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
+                mode.pauseStatus().mayHavePauseMarker() ? true : null,
                 across.cluster().orElse(null),
                 across.standby().map(Standby::clusters).orElse(null),
                 across.handover().map(ClusterHandover::request).orElse(null),
                 mode.shards() == 0 ? null : mode.shards(),
                 mode.degraded().map(DegradedCondition::pods).orElse(null));
-        if (isStored(status, before)) {
+        if (matchesStoredStatus(status, before)) {
             return true;
         }
-        mode.beforeWrite(events, moved);
+        mode.beforeWrite(events, holderChanges);
         try {
             StatusPatch.writeIfUnchanged(client, lock, status);
         } catch (KubernetesClientException e) {
@@ -159,8 +159,8 @@ final class LockStatus {
             }
             throw e;
         }
-        mode.afterWrite(events, moved);
-        announce(lock, suspended);
+        mode.afterWrite(events, holderChanges);
+        recordSuspensionEvent(lock, suspended);
         return true;
     }
 
@@ -169,7 +169,7 @@ final class LockStatus {
      * because an older CRD prunes that field and each reconciliation would write again. Readers then fall back on the
      * condition's message.
      */
-    static boolean isStored(DistributedLockStatus status, DistributedLockStatus stored) {
+    static boolean matchesStoredStatus(DistributedLockStatus status, DistributedLockStatus stored) {
         return status.equals(stored) || withoutDegradedPods(status).equals(stored);
     }
 
@@ -190,7 +190,7 @@ final class LockStatus {
                 status.shards());
     }
 
-    private static List<Holder> withOtherCluster(List<Holder> here, Optional<Holder> holder) {
+    private static List<Holder> withRemoteHolder(List<Holder> here, Optional<Holder> holder) {
         return Stream.concat(here.stream(), holder.flatMap(AcrossClusters::withFullName).stream())
                 .toList();
     }
@@ -200,15 +200,15 @@ final class LockStatus {
      *
      * @param lock the lock with its previous status
      */
-    private void announce(DistributedLock lock, Optional<SuspendedCondition> now) {
+    private void recordSuspensionEvent(DistributedLock lock, Optional<SuspendedCondition> suspended) {
         String occasion = Long.toString(wallClock.millis());
-        if (now.isEmpty()) {
-            SuspendedCondition.shown(lock)
+        if (suspended.isEmpty()) {
+            SuspendedCondition.fromStatus(lock)
                     .ifPresent(_ -> events.normal(lock, "Resumed", occasion, "the pause is over"));
-        } else if (now.get().isProven() && !SuspendedCondition.isProven(lock)) {
-            events.normal(lock, "Suspended", occasion, now.get().message());
-        } else if (!now.get().isProven() && SuspendedCondition.isProven(lock)) {
-            events.warning(lock, "SuspensionBroken", occasion, now.get().message());
+        } else if (suspended.get().isConfirmed() && !SuspendedCondition.isConfirmed(lock)) {
+            events.normal(lock, "Suspended", occasion, suspended.get().message());
+        } else if (!suspended.get().isConfirmed() && SuspendedCondition.isConfirmed(lock)) {
+            events.warning(lock, "SuspensionBroken", occasion, suspended.get().message());
         }
     }
 
@@ -224,19 +224,19 @@ final class LockStatus {
     }
 
     private static int slot(Holder holder) {
-        return LockHistory.slot(holder.slot());
+        return LockHistory.slotOrZero(holder.slot());
     }
 
     /**
      * Sets the conditions {@code Ready} and {@code NodeSetReady}.
      *
-     * @param flaw why the lock is not Ready, although its pods work
+     * @param notReadyReason why the lock is not Ready, although its pods work
      * @param restart a message suffix that names the pods that need a restart; empty if there are none
      */
-    private void describeNodes(
+    private void setReadyConditions(
             LockNodes nodes,
             LockHolders lockHolders,
-            Optional<LockNodes.Waiting> flaw,
+            Optional<LockNodes.Waiting> notReadyReason,
             String advice,
             String restart,
             Conditions conditions) {
@@ -246,16 +246,16 @@ final class LockStatus {
             case LockNodes.Ready(var _, var quorum, var summary)
             when !quorum ->
                 conditions.set("Ready", false, "NoQuorum", summary).set("NodeSetReady", false, "NoQuorum", summary);
-            case LockNodes.Ready(var told, var _, var summary) -> {
-                if (isCutOff(lockHolders)) {
+            case LockNodes.Ready(var fileNodes, var _, var summary) -> {
+                if (areAllSidecarsWithoutQuorum(lockHolders)) {
                     conditions.set(
                             "Ready",
                             false,
                             "NodesUnreachable",
-                            UnreachableNodes.message(lockHolders, told.addresses()) + restart);
-                } else if (flaw.isPresent()) {
+                            RedisUnreachableMessage.message(lockHolders, fileNodes.addresses()) + restart);
+                } else if (notReadyReason.isPresent()) {
                     conditions.set(
-                            "Ready", false, flaw.get().reason(), flaw.get().message());
+                            "Ready", false, notReadyReason.get().reason(), notReadyReason.get().message());
                 } else {
                     conditions.set("Ready", true, "Ready", summary + advice + restart);
                 }
@@ -264,10 +264,10 @@ final class LockStatus {
         }
     }
 
-    private boolean isCutOff(LockHolders lockHolders) {
+    private boolean areAllSidecarsWithoutQuorum(LockHolders lockHolders) {
         return lockHolders
                 .withoutQuorumSince()
-                .filter(since -> !since.plus(CUT_OFF).isAfter(wallClock.instant()))
+                .filter(since -> !since.plus(NO_QUORUM_GRACE_PERIOD).isAfter(wallClock.instant()))
                 .isPresent();
     }
 }

@@ -28,32 +28,32 @@ import org.slf4j.LoggerFactory;
  * Points the Services and holder labels of all locks at their holders, using the caches of a controller that is not
  * reconciling. It makes no calls to Redis and writes no status. Not thread-safe.
  */
-public final class HolderSweep {
+public final class EndpointSync {
 
-    private static final Logger log = LoggerFactory.getLogger(HolderSweep.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.HolderSweep");
 
     /**
      * The maximum number of locks per call. It equals the number of concurrent reconciliations, so that it needs no
      * more memory than they do.
      */
-    private static final int AT_A_TIME = 32;
+    private static final int BATCH_SIZE = 32;
 
-    private final Controller<DistributedLock> locks;
+    private final Controller<DistributedLock> lockController;
     private final LockReconciler reconciler;
     /** The resource versions of each lock's pods at its last successful sync, by lock uid. */
-    private final Map<String, Set<String>> shown = new HashMap<>();
+    private final Map<String, Set<String>> syncedPodVersions = new HashMap<>();
     /**
      * The number of consecutive failed syncs, by lock uid. Failing locks go last, so that they do not starve the
      * others.
      */
-    private final Map<String, Integer> failures = new HashMap<>();
+    private final Map<String, Integer> failureCounts = new HashMap<>();
 
     /**
      * A lock whose pods have changed since its last sync.
      *
-     * @param hasMoved whether the pods with the holder label differ from the pods that hold the lock
+     * @param hasHolderChanged whether the pods with the holder label differ from the pods that hold the lock
      */
-    private record Change(DistributedLock lock, Set<String> versions, boolean hasMoved) {
+    private record ChangedLock(DistributedLock lock, Set<String> podVersions, boolean hasHolderChanged) {
 
         String uid() {
             return lock.getMetadata().getUid();
@@ -63,10 +63,10 @@ public final class HolderSweep {
     /**
      * Creates an instance that has synced no lock yet.
      *
-     * @param locks the reconciler's controller, whose caches must have synced
+     * @param lockController the reconciler's controller, whose caches must have synced
      */
-    public HolderSweep(Controller<DistributedLock> locks, LockReconciler reconciler) {
-        this.locks = locks;
+    public EndpointSync(Controller<DistributedLock> lockController, LockReconciler reconciler) {
+        this.lockController = lockController;
         this.reconciler = reconciler;
     }
 
@@ -76,59 +76,59 @@ public final class HolderSweep {
      *
      * @return false if a lock could not be synced; a later call retries it
      */
-    public boolean showChanges() throws InterruptedException {
-        List<Change> changes = locks.getEventSourceManager()
+    public boolean syncEndpoints() throws InterruptedException {
+        List<ChangedLock> changes = lockController.getEventSourceManager()
                 .getControllerEventSource()
                 .list()
                 // Shard owners have neither a holder label nor a Service.
                 .filter(lock -> lock.getSpec().mode() != Mode.Shards)
-                .flatMap(lock -> change(lock).stream())
-                .sorted(Comparator.comparing((Change change) -> failures.getOrDefault(change.uid(), 0))
-                        .thenComparing(change -> !change.hasMoved))
-                .limit(AT_A_TIME)
+                .flatMap(lock -> detectChange(lock).stream())
+                .sorted(Comparator.comparing((ChangedLock changedLock) -> failureCounts.getOrDefault(changedLock.uid(), 0))
+                        .thenComparing(changedLock -> !changedLock.hasHolderChanged))
+                .limit(BATCH_SIZE)
                 .toList();
         List<Future<Boolean>> results;
         try (ExecutorService threads = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("holder-sweep").factory())) {
             results = threads.invokeAll(changes.stream()
-                    .<Callable<Boolean>>map(change -> () -> show(change.lock))
+                    .<Callable<Boolean>>map(changedLock -> () -> syncLock(changedLock.lock))
                     .toList());
         }
-        boolean isWell = true;
+        boolean allSucceeded = true;
         for (int i = 0; i < changes.size(); i++) {
-            Change change = changes.get(i);
+            ChangedLock changedLock = changes.get(i);
             if (results.get(i).resultNow()) {
-                shown.put(change.uid(), change.versions);
-                failures.remove(change.uid());
+                syncedPodVersions.put(changedLock.uid(), changedLock.podVersions);
+                failureCounts.remove(changedLock.uid());
             } else {
-                failures.merge(change.uid(), 1, Integer::sum);
-                isWell = false;
+                failureCounts.merge(changedLock.uid(), 1, Integer::sum);
+                allSucceeded = false;
             }
         }
-        return isWell;
+        return allSucceeded;
     }
 
     /** Detects a change of the lock's pods since its last sync. Empty if there is none. */
-    private Optional<Change> change(DistributedLock lock) {
+    private Optional<ChangedLock> detectChange(DistributedLock lock) {
         String name = lock.getMetadata().getName();
         List<Pod> pods = context(lock).getSecondaryResourcesAsStream(Pod.class).toList();
-        Set<String> versions = versions(pods.stream());
-        if (versions.equals(shown.get(lock.getMetadata().getUid()))) {
+        Set<String> podVersions = podVersions(pods.stream());
+        if (podVersions.equals(syncedPodVersions.get(lock.getMetadata().getUid()))) {
             return Optional.empty();
         }
-        Set<String> labelled = versions(
+        Set<String> labelled = podVersions(
                 pods.stream().filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(name))));
-        Set<String> holding = versions(LockHolders.of(name, pods).pods().stream());
-        return Optional.of(new Change(lock, versions, !labelled.equals(holding)));
+        Set<String> holding = podVersions(LockHolders.of(name, pods).pods().stream());
+        return Optional.of(new ChangedLock(lock, podVersions, !labelled.equals(holding)));
     }
 
-    private static Set<String> versions(Stream<Pod> pods) {
+    private static Set<String> podVersions(Stream<Pod> pods) {
         return pods.map(pod -> pod.getMetadata().getResourceVersion()).collect(toUnmodifiableSet());
     }
 
-    private boolean show(DistributedLock lock) {
+    private boolean syncLock(DistributedLock lock) {
         try {
-            reconciler.showHolders(lock, context(lock));
+            reconciler.syncEndpoints(lock, context(lock));
             return true;
         } catch (RuntimeException e) {
             log.atWarn()
@@ -141,6 +141,6 @@ public final class HolderSweep {
     }
 
     private Context<DistributedLock> context(DistributedLock lock) {
-        return new DefaultContext<>(null, locks, lock, false, false);
+        return new DefaultContext<>(null, lockController, lock, false, false);
     }
 }

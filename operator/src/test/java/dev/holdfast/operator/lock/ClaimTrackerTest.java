@@ -20,13 +20,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** When a contradiction counts, with a fake clock. {@code LockEntriesTest} has which entries are one. */
-class ClaimWatchTest {
+class ClaimTrackerTest {
 
     private static final Duration TICK = Duration.ofMillis(250);
 
     private final Map<String, Pod> pods = new HashMap<>();
     private final Set<Long> endedTokens = new HashSet<>();
-    private ClaimWatch watch = watch(Optional.empty(), Set.of());
+    private ClaimTracker watch = watch(Optional.empty(), Set.of());
     private Duration lease = Duration.ofSeconds(10);
     private String holder = "";
     private boolean renews = true;
@@ -96,13 +96,13 @@ class ClaimWatchTest {
         endedTokens.add(100L);
         report("a", "Campaigning", "no pod holds it");
         compare();
-        ClaimWatch.Reports before = watch.beginReading(now);
+        ClaimTracker.ReportSnapshot before = watch.beginRead(now);
         hold("a", 100, 0);
         compare();
-        watch.endReading(before, nodes, now);
+        watch.completeRead(before, nodes, now);
 
         now += lease.toNanos();
-        watch.endReading(watch.beginReading(now), nodes, now);
+        watch.completeRead(watch.beginRead(now), nodes, now);
 
         assertThat(compare().holds()).hasSize(1);
     }
@@ -210,7 +210,7 @@ class ClaimWatchTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void newLeaderKeepsARouteForALeaseUnlessItSeesARenewal(boolean isRenewed) {
-        watch = new ClaimWatch(watch.nodes, Set.of("b"), Set.of("b"), now);
+        watch = new ClaimTracker(watch.nodeSet, Set.of("b"), Set.of("b"), now);
         report("b", "Campaigning", "follows pod a");
         holder = "b";
         renews = isRenewed;
@@ -219,8 +219,8 @@ class ClaimWatchTest {
         assertThat(pass(TICK).renewing().contains("b")).isEqualTo(isRenewed);
     }
 
-    private static ClaimWatch watch(Optional<String> cluster, Set<String> silent) {
-        return new ClaimWatch(new UsedNodes(new ResourceID("nodes", "shop"), "uid", cluster), silent, Set.of(), 0);
+    private static ClaimTracker watch(Optional<String> cluster, Set<String> silent) {
+        return new ClaimTracker(new NodeSetInUse(new ResourceID("nodes", "shop"), "uid", cluster), silent, Set.of(), 0);
     }
 
     /** Like the operator, it compares again only when the watch says that something has changed. */
@@ -231,10 +231,10 @@ class ClaimWatchTest {
             if (watch.expireRenewals(now)) {
                 shown = compare();
             }
-            if (watch.isDue(now)) {
+            if (watch.isReadDue(now)) {
                 readings++;
-                ClaimWatch.Reports before = watch.beginReading(now);
-                if (hasQuorum && watch.endReading(before, nodes, now)) {
+                ClaimTracker.ReportSnapshot before = watch.beginRead(now);
+                if (hasQuorum && watch.completeRead(before, nodes, now)) {
                     shown = compare();
                 }
             }

@@ -14,37 +14,37 @@ import java.util.Optional;
  * exclusion; these rules only keep older sidecars working.
  *
  * @param isLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
- * @param older the image of a sidecar that has rejected the file, for as long as pods have that image or would get it
+ * @param incompatibleImage the image of a sidecar that has rejected the file, for as long as pods have that image or would get it
  */
-record SidecarVersions(boolean isLimitRequired, Optional<String> older) {
+record SidecarCompatibility(boolean isLimitRequired, Optional<String> incompatibleImage) {
 
     /**
      * The state that works with sidecars of any version. It is used for a lock whose limit cannot shorten a quarantine.
      */
-    static final SidecarVersions ANY = new SidecarVersions(false, Optional.empty());
+    static final SidecarCompatibility ANY_VERSION = new SidecarCompatibility(false, Optional.empty());
 
     /**
      * Computes the state for the next version of the lock's file.
      *
      * @param injected the sidecar image that new pods get
      */
-    SidecarVersions next(String injected, List<Pod> living) {
-        List<String> images = living.stream().map(SidecarVersions::imageOf).toList();
-        Optional<String> refusing = older.filter(image -> image.equals(name(injected)) || images.contains(image))
-                .or(() -> living.stream()
+    SidecarCompatibility next(String injected, List<Pod> livePods) {
+        List<String> images = livePods.stream().map(SidecarCompatibility::imageOf).toList();
+        Optional<String> refusing = incompatibleImage.filter(image -> image.equals(withoutRegistry(injected)) || images.contains(image))
+                .or(() -> livePods.stream()
                         .filter(pod -> isLimitRequired && LockHolders.hasRefusedConfiguration(pod))
-                        .map(SidecarVersions::imageOf)
+                        .map(SidecarCompatibility::imageOf)
                         .findAny());
-        boolean areAllCurrent = images.stream().allMatch(name(injected)::equals);
-        return new SidecarVersions(refusing.isEmpty() && (isLimitRequired || areAllCurrent), refusing);
+        boolean areAllCurrent = images.stream().allMatch(withoutRegistry(injected)::equals);
+        return new SidecarCompatibility(refusing.isEmpty() && (isLimitRequired || areAllCurrent), refusing);
     }
 
     private static String imageOf(Pod pod) {
-        return name(pod.getMetadata().getAnnotations().getOrDefault(TrimAnnotations.SIDECAR_IMAGE, ""));
+        return withoutRegistry(pod.getMetadata().getAnnotations().getOrDefault(TrimAnnotations.SIDECAR_IMAGE, ""));
     }
 
     /** Returns the image's name and tag without its registry and path, which another webhook may rewrite. */
-    private static String name(String image) {
+    private static String withoutRegistry(String image) {
         return image.substring(image.lastIndexOf('/') + 1);
     }
 }

@@ -6,7 +6,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.Orphans;
-import dev.holdfast.operator.lock.ShardMigration.Division;
+import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -30,11 +30,11 @@ import java.util.stream.Stream;
  * Applies the Kubernetes objects that {@link LockResources} builds, and sets the holder labels. Thread-safe for
  * different locks.
  */
-final class LockObjects {
+final class LockResourceApplier {
 
     private final OwnNodeSet ownNodeSet;
     private final PodPatches patches;
-    private final BiConsumer<String, List<Secret>> cover;
+    private final BiConsumer<String, List<Secret>> extendQuarantine;
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
@@ -42,29 +42,29 @@ final class LockObjects {
             new ManagedResources<>(
                     Service.class,
                     (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
-    private final ManagedResources<EndpointSlice, DistributedLock> endpoints =
+    private final ManagedResources<EndpointSlice, DistributedLock> endpointSlices =
             new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isHolderSlice(slice));
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
     /** Creates the applier. The constructor of {@link LockReconciler} describes the parameters. */
-    LockObjects(
-            OwnNodeSet ownNodeSet, PodPatches patches, BiConsumer<String, List<Secret>> cover, String sidecarImage) {
-        this.cover = cover;
+    LockResourceApplier(
+            OwnNodeSet ownNodeSet, PodPatches patches, BiConsumer<String, List<Secret>> extendQuarantine, String sidecarImage) {
+        this.extendQuarantine = extendQuarantine;
         this.sidecarImage = sidecarImage;
         this.ownNodeSet = ownNodeSet;
         this.patches = patches;
     }
 
     List<EventSource<?, DistributedLock>> eventSources(EventSourceContext<DistributedLock> context) {
-        return EventSourceUtils.dependentEventSources(context, secrets, services, endpoints, roleBindings);
+        return EventSourceUtils.dependentEventSources(context, secrets, services, endpointSlices, roleBindings);
     }
 
     /** Applies the Secret, the RoleBindings and the Service. */
     void apply(
             DistributedLock lock,
             Optional<Secret> present,
-            Division division,
+            LockLayout lockLayout,
             LockHolders holders,
             boolean isPausedElsewhere,
             ApplyErrors errors,
@@ -75,21 +75,21 @@ final class LockObjects {
             errors.runRequired(
                     "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
         }
-        if (division.nodes() instanceof LockNodes.Ready ready) {
+        if (lockLayout.nodes() instanceof LockNodes.Ready ready) {
             // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
             // configuration.
-            SidecarVersions sidecars = isOnCluster(lock) && lock.getSpec().maxLeaseDuration() != null
+            SidecarCompatibility sidecars = usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
                     ? present.map(wanted::sidecarVersions)
-                            .orElse(SidecarVersions.ANY)
+                            .orElse(SidecarCompatibility.ANY_VERSION)
                             .next(sidecarImage, holders.living())
-                    : SidecarVersions.ANY;
+                    : SidecarCompatibility.ANY_VERSION;
             errors.applyOptional("Secret", () -> {
-                Secret next = wanted.configuration(ready.nodes(), division, isPausedElsewhere, sidecars);
+                Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
                 present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
-                if (isOnCluster(lock)
+                if (usesClusterRedis(lock)
                         && present.filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
-                    cover.accept(
+                    extendQuarantine.accept(
                             ready.nodes().uid(),
                             Stream.concat(present.stream(), Stream.of(next)).toList());
                 }
@@ -106,19 +106,19 @@ final class LockObjects {
      * keep the pods of a cloned cluster away from the shared lock.
      */
     private static void checkNotShared(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
-        if (nodes.sharing().isPresent() || lock.wasShared(orphan)) {
+        if (nodes.sharing().isPresent() || lock.namesSharedNodeSet(orphan)) {
             throw new IllegalArgumentException(orphan.getMetadata().getName()
                     + " comes from a backup or an earlier lock, and the operator never takes back the Secret of a lock that"
                     + " clusters share; delete it");
         }
     }
 
-    private static boolean isOnCluster(DistributedLock lock) {
+    private static boolean usesClusterRedis(DistributedLock lock) {
         return lock.getSpec().nodeSet() == null;
     }
 
     /** Corrects the conditions of the pods that wrongly claim the lock. */
-    void withdrawClaims(LockHolders holders, ApplyErrors errors) {
+    void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
         holders.claims().forEach(pod -> errors.runRequired("Pod", () -> patches.withdraw(holders.lock(), pod)));
         holders.contradictedInFull()
                 .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
@@ -127,13 +127,13 @@ final class LockObjects {
     /**
      * Points the lock's Service at the target pods, sets the holder label on them, and removes it from the other pods.
      */
-    void expose(
+    void updateEndpointsAndLabels(
             DistributedLock lock,
             LockHolders pods,
             List<Pod> targets,
             ApplyErrors errors,
             Context<DistributedLock> context) {
-        errors.runRequired("EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, targets, context), context));
+        errors.runRequired("EndpointSlice", () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
         pods.all()
                 .forEach(pod ->
                         errors.runRequired("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
@@ -143,13 +143,13 @@ final class LockObjects {
      * The desired EndpointSlices. Empty if the lock does not own the Service of that name, because the holders would
      * otherwise receive the traffic of an unrelated Service.
      */
-    private static List<EndpointSlice> endpoints(
+    private static List<EndpointSlice> desiredEndpointSlices(
             DistributedLock lock, List<Pod> holders, Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);
         boolean hasService = wanted.services().stream()
                 .flatMap(service -> context.getSecondaryResourcesAsStream(Service.class)
                         .filter(found -> ResourceID.fromResource(found).equals(ResourceID.fromResource(service))))
                 .anyMatch(found -> found.hasOwnerReferenceFor(lock));
-        return hasService ? wanted.endpoints(holders) : List.of();
+        return hasService ? wanted.endpointSlices(holders) : List.of();
     }
 }

@@ -24,9 +24,9 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** Decides which Redis nodes the sidecars of a lock may use, or why they may use none. Thread-safe. */
-final class NodeSetChoice {
+final class NodeSetSelector {
 
-    private static final String WITHOUT_CLUSTER =
+    private static final String NO_CLUSTER_REDIS_MESSAGE =
             "there is no Redis for the cluster yet; if it is switched off (clusterNodeSet.enabled of the chart), delete the lock"
                     + " and apply it again with a nodeSet of this namespace";
 
@@ -37,7 +37,7 @@ final class NodeSetChoice {
     private final NodeSetMigration migration;
 
     /** Creates the selector. The constructor of {@link LockReconciler} describes the parameters. */
-    NodeSetChoice(
+    NodeSetSelector(
             KubernetesClient client,
             NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
@@ -56,15 +56,15 @@ final class NodeSetChoice {
      *
      * @param configuration the configuration that the lock's sidecars read last
      */
-    LockNodes nodes(
+    LockNodes selectNodes(
             DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
-        Instant made = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
+        Instant nodeSetCreatedAt = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
                 .orElse(Instant.MAX);
-        return migration.check(lock, configuration, nodes(lock, set), made, holders);
+        return migration.usableNodes(lock, configuration, selectNodes(lock, set), nodeSetCreatedAt, holders);
     }
 
     /** The Redis nodes that the lock's spec requests, regardless of any migration. */
-    private LockNodes nodes(DistributedLock lock, Optional<RedisNodeSet> set) {
+    private LockNodes selectNodes(DistributedLock lock, Optional<RedisNodeSet> set) {
         Optional<String> unknown = UnknownValues.describeUnknownValue(lock).or(() -> set.flatMap(UnknownValues::describeUnknownValue));
         if (unknown.isPresent()) {
             return new LockNodes.Waiting("UnknownValue", unknown.get());
@@ -75,15 +75,15 @@ final class NodeSetChoice {
             return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
         }
         if (set.isEmpty()) {
-            return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
+            return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? NO_CLUSTER_REDIS_MESSAGE : missingNodeSetMessage(name));
         }
         Duration lease = lock.getSpec().leaseDuration();
-        Duration longest = set.get().getSpec().maxLeaseDuration();
-        if (lease.compareTo(longest) > 0) {
+        Duration maxLeaseDuration = set.get().getSpec().maxLeaseDuration();
+        if (lease.compareTo(maxLeaseDuration) > 0) {
             return new LockNodes.Waiting(
                     "LeaseTooLong",
                     "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
-                            + DurationText.format(longest) + " of " + NodeSetNames.displayName(name)
+                            + DurationText.format(maxLeaseDuration) + " of " + NodeSetNames.displayName(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
         LockNodes nodes = isOnCluster
@@ -91,12 +91,12 @@ final class NodeSetChoice {
                 : LockNodes.of(set.get(), nodeSets.clusterName());
         // Take the cluster IPs from this controller's cached node set, because its changes trigger the lock's
         // reconciliation.
-        return nodes instanceof LockNodes.Ready(var told, var quorum, var summary)
-                ? new LockNodes.Ready(told.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
+        return nodes instanceof LockNodes.Ready(var fileNodes, var quorum, var summary)
+                ? new LockNodes.Ready(fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
                 : nodes;
     }
 
-    private String withoutNodeSet(String name) {
+    private String missingNodeSetMessage(String name) {
         String otherwise = nodeSets.clusterNodeSet().isPresent()
                 ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
                 : "";
@@ -104,7 +104,7 @@ final class NodeSetChoice {
     }
 
     /** The name of this cluster, if it shares the set with others. */
-    Optional<String> clusterIn(Optional<RedisNodeSet> set) {
+    Optional<String> clusterNameIfShared(Optional<RedisNodeSet> set) {
         return set.filter(it -> NodeSetNames.sharingClusters(it).contains(nodeSets.clusterName()))
                 .map(_ -> nodeSets.clusterName());
     }
@@ -114,7 +114,7 @@ final class NodeSetChoice {
      * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
      * than any such set, so the first report of {@link LockNotes} will include it.
      */
-    Optional<LockNodes.Waiting> notNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
+    Optional<LockNodes.Waiting> checkSharedSetIsNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew
                         && SharingRules.namesNoSet(lock)
@@ -132,7 +132,7 @@ final class NodeSetChoice {
      * Before a lock on unshared Redis nodes gets its first configuration, checks that no other cluster has it on a
      * shared node set (rules 3 and 4 of {@link SharingRules}). Blocks on the API server.
      */
-    LockNodes beforeFirst(DistributedLock lock, LockNodes nodes) {
+    LockNodes checkBeforeFirstConfiguration(DistributedLock lock, LockNodes nodes) {
         if (nodeSets.clusterName().isEmpty()
                 || SharingRules.isForThisCluster(lock)
                 || !(nodes instanceof LockNodes.Ready ready)
@@ -143,7 +143,7 @@ final class NodeSetChoice {
         String name = lock.getMetadata().getName();
         List<RedisNodeSet> shared =
                 client.resources(RedisNodeSet.class).inNamespace(namespace).list().getItems().stream()
-                        .filter(set -> clusterIn(Optional.of(set)).isPresent())
+                        .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
                 .flatMap(set -> SharingRules.unpublished(set, sharedSets.published(set, name)).stream())

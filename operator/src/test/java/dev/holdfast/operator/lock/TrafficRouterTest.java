@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The table of {@link Routing}, and how {@link Traffic} confirms it. Commas separate the pods, whose names are 0, 1 and so on. */
-class TrafficTest {
+/** The table of {@link Routing}, and how {@link TrafficRouter} confirms it. Commas separate the pods, whose names are 0, 1 and so on. */
+class TrafficRouterTest {
 
     private static final Instant NOW = Instant.parse("2026-01-01T01:00:00Z");
     private static final String SERVICE = "{exposure: {service: {ports: [{port: 80}]}}}";
@@ -41,7 +41,7 @@ class TrafficTest {
     private int reads;
 
     @SuppressWarnings("NullAway") // All reads are replaced.
-    private final Traffic traffic = new Traffic(
+    private final TrafficRouter trafficRouter = new TrafficRouter(
             new LiveReads(null) {
                 @Override
                 protected Optional<Pod> pod(Pod cached) {
@@ -49,8 +49,8 @@ class TrafficTest {
                     if (inApiServer.equals(UNREADABLE)) {
                         throw new KubernetesClientException("etcd does not respond");
                     }
-                    return TrafficTest.pods(inApiServer).stream()
-                            .filter(pod -> Routing.name(pod).equals(Routing.name(cached)))
+                    return TrafficRouterTest.pods(inApiServer).stream()
+                            .filter(pod -> Routing.podName(pod).equals(Routing.podName(cached)))
                             .findAny();
                 }
 
@@ -185,7 +185,7 @@ class TrafficTest {
         clock.addAndGet(again.toNanos());
         update("waits");
 
-        assertThat(marks).containsExactly(Traffic.MARK_TTL, Traffic.MARK_TTL, Duration.ZERO);
+        assertThat(marks).containsExactly(TrafficRouter.MARK_TTL, TrafficRouter.MARK_TTL, Duration.ZERO);
     }
 
     @Test
@@ -211,19 +211,19 @@ class TrafficTest {
         DistributedLock lock = Serialization.unmarshal("metadata: {uid: '1'}\nspec: " + spec, DistributedLock.class);
         LockHolders pods = LockHolders.of("pay", pods(cached))
                 .contradictedBy(_ -> false, namesWith(cached, ".*(silent|renews).*"), namesWith(cached, ".*renews.*"));
-        Traffic.Marker marker = (pod, ttl) -> {
+        TrafficRouter.UnreachableMarker marker = (pod, ttl) -> {
             marks.add(ttl);
             marked.remove(pod);
             if (ttl.isPositive()) {
                 marked.add(pod);
             }
         };
-        return traffic.update(
+        return trafficRouter.update(
                 lock,
                 pods,
                 NOW,
                 Optional.of(marker),
-                (_, routed) -> targets = routed.stream().map(Routing::name).collect(joining(" ")));
+                (_, routed) -> targets = routed.stream().map(Routing::podName).collect(joining(" ")));
     }
 
     private static Set<String> namesWith(String pods, String pattern) {

@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-class SidecarVersionsTest {
+class SidecarCompatibilityTest {
 
     private static final String NEW = "registry.example/sidecar:2";
-    private static final SidecarVersions REQUIRED = new SidecarVersions(true, Optional.empty());
+    private static final SidecarCompatibility REQUIRED = new SidecarCompatibility(true, Optional.empty());
 
     private static List<Pod> pod(String image, int lastExitCode) {
         return List.of(Serialization.unmarshal("""
@@ -22,17 +22,17 @@ class SidecarVersionsTest {
 
     @Test
     void limitIsRequiredOnceAllPodsHaveTheInjectedImage() {
-        assertThat(SidecarVersions.ANY.next(NEW, pod("sidecar:1", 0))).isEqualTo(SidecarVersions.ANY);
-        assertThat(SidecarVersions.ANY.next(NEW, pod("mirror.example/sidecar:2", 0)))
+        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("sidecar:1", 0))).isEqualTo(SidecarCompatibility.ANY_VERSION);
+        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("mirror.example/sidecar:2", 0)))
                 .isEqualTo(REQUIRED);
         assertThat(REQUIRED.next("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);
     }
 
     @Test
     void sidecarThatRefusesTheFileGetsAnotherUntilItsImageIsGone() {
-        SidecarVersions relaxed = REQUIRED.next("sidecar:1", pod("sidecar:1", 2));
+        SidecarCompatibility relaxed = REQUIRED.next("sidecar:1", pod("sidecar:1", 2));
 
-        assertThat(relaxed).isEqualTo(new SidecarVersions(false, Optional.of("sidecar:1")));
+        assertThat(relaxed).isEqualTo(new SidecarCompatibility(false, Optional.of("sidecar:1")));
         assertThat(relaxed.next("sidecar:1", List.of())).isEqualTo(relaxed);
         assertThat(relaxed.next(NEW, pod("sidecar:1", 0))).isEqualTo(relaxed);
         assertThat(relaxed.next(NEW, pod(NEW, 0))).isEqualTo(REQUIRED);

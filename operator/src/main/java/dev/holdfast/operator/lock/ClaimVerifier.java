@@ -32,54 +32,54 @@ import org.slf4j.LoggerFactory;
  * there. Thread-safe.
  *
  * <p>Each node set is read on its own thread, and one read covers all of its locks that are due. A reconciliation never
- * waits for a read. {@link ClaimWatch} has the rules. A withdrawn claim is recorded in the pod's condition and in the
+ * waits for a read. {@link ClaimTracker} has the rules. A withdrawn claim is recorded in the pod's condition and in the
  * lock's history, where later leaders of the operator find it.
  */
-final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
+final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
 
-    private static final Logger log = LoggerFactory.getLogger(ClaimCheck.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.ClaimCheck");
 
-    private static final Duration TICK = Duration.ofMillis(250);
+    private static final Duration SCHEDULER_INTERVAL = Duration.ofMillis(250);
 
     /**
      * The number of slots at which a batch of locks is read. This limits memory use, because a tenant can make each
      * entry a kilobyte long.
      */
-    private static final int SLOTS_AT_A_TIME = 5000;
+    private static final int SLOTS_PER_READ_BATCH = 5000;
 
-    private final NodeBars nodes;
+    private final NodeBars lockAdmin;
     private final LongSupplier nanoClock;
     private final Predicate<ResourceID> lockExists;
-    private final Function<ResourceID, Optional<RedisNodeSet>> sets;
-    private final Poller ticks = new Poller("claim-check", TICK, this::startReadings);
+    private final Function<ResourceID, Optional<RedisNodeSet>> nodeSetLookup;
+    private final Poller scheduler = new Poller("claim-check", SCHEDULER_INTERVAL, this::startDueReads);
 
     /**
      * The verification state of each lock. It is empty except on the operator's leader, because only the leader
      * reconciles.
      */
-    private final Map<ResourceID, ClaimWatch> watches = new ConcurrentHashMap<>();
+    private final Map<ResourceID, ClaimTracker> trackers = new ConcurrentHashMap<>();
 
     private final Set<ResourceID> setsBeingRead = ConcurrentHashMap.newKeySet();
 
-    private record Asked(ResourceID lock, ClaimWatch watch, ClaimWatch.Reports reports) {}
+    private record PendingRead(ResourceID lock, ClaimTracker tracker, ClaimTracker.ReportSnapshot reports) {}
 
     /**
      * Creates the event source.
      *
      * @param nanoClock monotonic, in nanoseconds
      * @param lockExists checks in the cache whether a lock exists
-     * @param sets looks up a node set in the cache
+     * @param nodeSetLookup looks up a node set in the cache
      */
-    ClaimCheck(
-            NodeBars nodes,
+    ClaimVerifier(
+            NodeBars lockAdmin,
             LongSupplier nanoClock,
             Predicate<ResourceID> lockExists,
-            Function<ResourceID, Optional<RedisNodeSet>> sets) {
+            Function<ResourceID, Optional<RedisNodeSet>> nodeSetLookup) {
         super("claim-check");
-        this.nodes = nodes;
+        this.lockAdmin = lockAdmin;
         this.nanoClock = nanoClock;
         this.lockExists = lockExists;
-        this.sets = sets;
+        this.nodeSetLookup = nodeSetLookup;
     }
 
     /**
@@ -88,21 +88,21 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
      *
      * @param slots how many holders or shards the lock has
      */
-    LockHolders check(DistributedLock lock, Optional<UsedNodes> used, LockHolders pods, int slots) {
+    LockHolders check(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
-        LockHolders rest = asRecorded(lock, pods);
+        LockHolders rest = applyRecordedResults(lock, pods);
         if (used.isEmpty() || pods.living().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
-            watches.remove(id);
+            trackers.remove(id);
             return rest.contradictedBy(_ -> false, Set.of(), Set.of());
         }
-        ClaimWatch watch = watches.get(id);
-        if (watch == null || !watch.nodes.equals(used.get())) {
-            watch = new ClaimWatch(
-                    used.get(), DegradedCondition.namedAsNotReporting(lock), rest.renewing(), nanoClock.getAsLong());
+        ClaimTracker tracker = trackers.get(id);
+        if (tracker == null || !tracker.nodeSet.equals(used.get())) {
+            tracker = new ClaimTracker(
+                    used.get(), DegradedCondition.podsListedAsNotReporting(lock), rest.renewing(), nanoClock.getAsLong());
         }
-        LockHolders checked = watch.compare(rest, lock.getSpec().leaseDuration(), slots);
-        watches.put(id, watch);
-        ticks.start();
+        LockHolders checked = tracker.compare(rest, lock.getSpec().leaseDuration(), slots);
+        trackers.put(id, tracker);
+        scheduler.start();
         return checked;
     }
 
@@ -111,56 +111,56 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
      * labels. A token that the history shows as contradicted never becomes valid again. A pod that the status lists as
      * not reporting, but that has the holder label, got its traffic because Redis showed it as the holder.
      */
-    static LockHolders asRecorded(DistributedLock lock, LockHolders pods) {
-        Set<String> routed = new HashSet<>(DegradedCondition.namedAsNotReporting(lock));
+    static LockHolders applyRecordedResults(DistributedLock lock, LockHolders pods) {
+        Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lock())))
                 .filter(pod -> LockHolders.tokens(pods.lock(), pod).isEmpty())
                 .isEmpty());
-        return pods.contradictedBy(hold -> TurnEnds.wasContradicted(lock, hold), routed, routed);
+        return pods.contradictedBy(hold -> TermEndReasons.wasContradicted(lock, hold), routed, routed);
     }
 
-    private void startReadings() {
+    private void startDueReads() {
         long now = nanoClock.getAsLong();
         Map<ResourceID, List<ResourceID>> dueBySet = new HashMap<>();
-        watches.forEach((lock, watch) -> {
-            if (watch.expireRenewals(now) && isRunning()) {
+        trackers.forEach((lock, tracker) -> {
+            if (tracker.expireRenewals(now) && isRunning()) {
                 propagateEvent(lock);
             }
-            if (watch.isDue(now)) {
-                dueBySet.computeIfAbsent(watch.nodes.set(), _ -> new ArrayList<>())
+            if (tracker.isReadDue(now)) {
+                dueBySet.computeIfAbsent(tracker.nodeSet.set(), _ -> new ArrayList<>())
                         .add(lock);
             }
         });
         dueBySet.forEach((set, locks) -> {
             if (setsBeingRead.add(set)) {
-                Thread.ofVirtual().name("claim-reading").start(() -> readAll(set, locks));
+                Thread.ofVirtual().name("claim-reading").start(() -> readInBatches(set, locks));
             }
         });
     }
 
-    private void readAll(ResourceID set, List<ResourceID> locks) {
+    private void readInBatches(ResourceID set, List<ResourceID> locks) {
         try {
-            List<Asked> asked = new ArrayList<>();
+            List<PendingRead> pendingReads = new ArrayList<>();
             int slots = 0;
             for (ResourceID lock : locks) {
-                ClaimWatch watch = watches.get(lock);
-                if (watch == null || !watch.nodes.set().equals(set)) {
+                ClaimTracker tracker = trackers.get(lock);
+                if (tracker == null || !tracker.nodeSet.set().equals(set)) {
                     continue;
                 }
                 if (!lockExists.test(lock)) {
-                    watches.remove(lock, watch);
+                    trackers.remove(lock, tracker);
                     continue;
                 }
-                asked.add(new Asked(lock, watch, watch.beginReading(nanoClock.getAsLong())));
-                slots += asked.getLast().reports.slots();
-                if (slots >= SLOTS_AT_A_TIME) {
-                    read(set, asked);
-                    asked.clear();
+                pendingReads.add(new PendingRead(lock, tracker, tracker.beginRead(nanoClock.getAsLong())));
+                slots += pendingReads.getLast().reports.slotCount();
+                if (slots >= SLOTS_PER_READ_BATCH) {
+                    readBatch(set, pendingReads);
+                    pendingReads.clear();
                     slots = 0;
                 }
             }
-            read(set, asked);
+            readBatch(set, pendingReads);
         } catch (IllegalArgumentException | KubernetesClientException e) {
             // Debug level suffices, because the node set's status reports invalid addresses or credentials.
             log.atDebug()
@@ -179,19 +179,19 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
         }
     }
 
-    private void read(ResourceID id, List<Asked> asked) {
-        Optional<RedisNodeSet> set = asked.isEmpty() || !isRunning() ? Optional.empty() : sets.apply(id);
-        if (set.filter(ClaimCheck::mayHaveQuorum).isEmpty()) {
+    private void readBatch(ResourceID id, List<PendingRead> pendingReads) {
+        Optional<RedisNodeSet> set = pendingReads.isEmpty() || !isRunning() ? Optional.empty() : nodeSetLookup.apply(id);
+        if (set.filter(ClaimVerifier::mayHaveQuorum).isEmpty()) {
             return;
         }
         Map<String, Map<String, Integer>> slots = new HashMap<>();
-        asked.forEach(it -> slots.computeIfAbsent(it.watch.nodes.uid(), _ -> new HashMap<>())
-                .merge(it.lock.getName(), it.reports.slots(), Math::max));
-        NodeEntries entries = nodes.entries(set.get(), slots);
+        pendingReads.forEach(it -> slots.computeIfAbsent(it.tracker.nodeSet.uid(), _ -> new HashMap<>())
+                .merge(it.lock.getName(), it.reports.slotCount(), Math::max));
+        NodeEntries entries = lockAdmin.entries(set.get(), slots);
         long now = nanoClock.getAsLong();
-        for (Asked it : asked) {
-            Optional<NodeEntries.OfLock> shown = entries.of(it.watch.nodes.uid(), it.lock.getName());
-            if (shown.isPresent() && it.watch.endReading(it.reports, shown.get(), now) && isRunning()) {
+        for (PendingRead it : pendingReads) {
+            Optional<NodeEntries.OfLock> shown = entries.of(it.tracker.nodeSet.uid(), it.lock.getName());
+            if (shown.isPresent() && it.tracker.completeRead(it.reports, shown.get(), now) && isRunning()) {
                 propagateEvent(it.lock);
             }
         }
@@ -211,6 +211,6 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
     @Override
     public void stop() {
         super.stop();
-        ticks.close();
+        scheduler.close();
     }
 }

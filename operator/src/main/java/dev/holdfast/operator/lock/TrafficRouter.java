@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
  * pods suffice for routing by the pods' own reports. Before it routes based on Redis, acts on an unready holder, or
  * marks a pod, it reads the pods from the API server and decides again. Thread-safe.
  */
-final class Traffic {
+final class TrafficRouter {
 
-    private static final Logger log = LoggerFactory.getLogger(Traffic.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.Traffic");
 
     /** TTL of a mark in Redis. It exceeds the resync period, so the leader refreshes its marks in time, and those of a former leader expire. */
     static final Duration MARK_TTL = Duration.ofMinutes(3);
@@ -34,28 +34,28 @@ final class Traffic {
      * The interval at which the routing is checked again and the marks are rewritten, because the Redis nodes or the
      * pod may have missed a mark.
      */
-    private static final Duration REPEAT = Duration.ofSeconds(10);
+    private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
     /**
      * How long the standbys keep their marks after all pods of a lock were unreachable. After an outage of the API
      * server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move to
      * whichever pod recovers or reports first.
      */
-    private static final Duration RECOVERY = Duration.ofSeconds(40);
+    private static final Duration OUTAGE_RECOVERY_PERIOD = Duration.ofSeconds(40);
 
     /** Marks a pod as unreachable on the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
-    interface Marker {
+    interface UnreachableMarker {
         void mark(String pod, Duration ttl);
     }
 
     /** The unreachable marks that were last written for one lock. Times are on the monotonic clock, in nanoseconds. */
-    private record Marks(Marker marker, Set<String> pods, long written, long keptUntil) {}
+    private record UnreachableMarks(UnreachableMarker marker, Set<String> pods, long writtenAtNanos, long keptUntilNanos) {}
 
     private final LiveReads reads;
     private final LongSupplier nanoClock;
-    private final Map<String, Marks> byUid = new HashMap<>();
+    private final Map<String, UnreachableMarks> marksByLockUid = new HashMap<>();
 
-    Traffic(LiveReads reads, LongSupplier nanoClock) {
+    TrafficRouter(LiveReads reads, LongSupplier nanoClock) {
         this.reads = reads;
         this.nanoClock = nanoClock;
     }
@@ -71,24 +71,24 @@ final class Traffic {
             DistributedLock lock,
             LockHolders cached,
             Instant now,
-            Optional<Marker> marker,
+            Optional<UnreachableMarker> marker,
             BiConsumer<LockHolders, List<Pod>> expose) {
         LockHolders pods = cached;
         Routing routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
         boolean routesByRedis = !cached.renewing().isEmpty();
-        boolean readsFirst = routesByRedis || routing.doubtsHolder();
+        boolean readsFirst = routesByRedis || routing.mayHaveLostHolder();
         if (!readsFirst) {
-            expose.accept(pods, routing.targets());
+            expose.accept(pods, routing.targetPods());
         }
         try {
-            if (readsFirst || !routing.unreachable().isEmpty()) {
+            if (readsFirst || !routing.unreachablePods().isEmpty()) {
                 pods = reads.pods(cached);
                 routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
             }
             if (readsFirst) {
-                expose.accept(pods, routing.targets());
+                expose.accept(pods, routing.targetPods());
             }
-            if (routing.doubtsHolder()) {
+            if (routing.mayHaveLostHolder()) {
                 routing = Routing.decide(lock.getSpec(), pods, reads.lostNodes(pods.living()), now);
             }
         } catch (KubernetesClientException e) {
@@ -97,47 +97,47 @@ final class Traffic {
                     .log(
                             "cannot check or show the pods of a lock through the API server, so the lock stays where it is; the operator tries again");
             if (readsFirst && !routesByRedis) {
-                expose.accept(pods, routing.targets());
+                expose.accept(pods, routing.targetPods());
             }
-            return Optional.of(REPEAT);
+            return Optional.of(RECHECK_INTERVAL);
         }
         boolean isRecovering =
-                mark(lock.getMetadata().getUid(), marker, routing, pods.living().size());
-        return routing.needsTimer() || isRecovering ? Optional.of(REPEAT) : Optional.empty();
+                syncMarks(lock.getMetadata().getUid(), marker, routing, pods.living().size());
+        return routing.needsPeriodicRecheck() || isRecovering ? Optional.of(RECHECK_INTERVAL) : Optional.empty();
     }
 
     /**
-     * Writes and removes the lock's marks in Redis. Returns whether any mark is kept only because of {@link #RECOVERY}.
+     * Writes and removes the lock's marks in Redis. Returns whether any mark is kept only because of {@link #OUTAGE_RECOVERY_PERIOD}.
      */
-    private synchronized boolean mark(String uid, Optional<Marker> given, Routing routing, int living) {
+    private synchronized boolean syncMarks(String uid, Optional<UnreachableMarker> given, Routing routing, int living) {
         long now = nanoClock.getAsLong();
-        if (given.isPresent() && !byUid.containsKey(uid)) {
-            byUid.values().removeIf(marks -> now - marks.written > MARK_TTL.toNanos());
-            byUid.put(uid, new Marks(given.get(), Set.of(), now, now));
+        if (given.isPresent() && !marksByLockUid.containsKey(uid)) {
+            marksByLockUid.values().removeIf(marks -> now - marks.writtenAtNanos > MARK_TTL.toNanos());
+            marksByLockUid.put(uid, new UnreachableMarks(given.get(), Set.of(), now, now));
         }
-        Marks last = byUid.get(uid);
+        UnreachableMarks last = marksByLockUid.get(uid);
         if (last == null) {
             return false;
         }
-        Marker marker = given.orElse(last.marker);
-        List<Pod> unreachable = routing.unreachable();
-        long keptUntil = living > 1 && unreachable.size() == living ? now + RECOVERY.toNanos() : last.keptUntil;
+        UnreachableMarker marker = given.orElse(last.marker);
+        List<Pod> unreachable = routing.unreachablePods();
+        long keptUntilNanos = living > 1 && unreachable.size() == living ? now + OUTAGE_RECOVERY_PERIOD.toNanos() : last.keptUntilNanos;
         // Drop the retained marks if a holder has recovered but is unready. It needs a successor, and a marked
         // successor would pass the lock back.
-        boolean keepsMarks = keptUntil - now > 0
-                && routing.targets().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
+        boolean keepsMarks = keptUntilNanos - now > 0
+                && routing.targetPods().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());
-        routing.targets().forEach(pod -> pods.remove(Routing.name(pod)));
-        unreachable.forEach(pod -> pods.add(Routing.name(pod)));
+        routing.targetPods().forEach(pod -> pods.remove(Routing.podName(pod)));
+        unreachable.forEach(pod -> pods.add(Routing.podName(pod)));
         if (!last.pods.containsAll(pods)) {
             log.atWarn()
                     .addKeyValue("pods", String.join(",", pods))
                     .log("Kubernetes cannot reach these pods, so they leave the lock to others");
         }
-        if (!last.pods.equals(pods) || now - last.written >= REPEAT.toNanos()) {
+        if (!last.pods.equals(pods) || now - last.writtenAtNanos >= RECHECK_INTERVAL.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
             pods.forEach(pod -> marker.mark(pod, MARK_TTL));
-            byUid.put(uid, new Marks(marker, pods, now, keptUntil));
+            marksByLockUid.put(uid, new UnreachableMarks(marker, pods, now, keptUntilNanos));
         }
         return pods.size() > unreachable.size();
     }

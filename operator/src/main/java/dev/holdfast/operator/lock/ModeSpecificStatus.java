@@ -7,23 +7,23 @@ import dev.holdfast.operator.nodeset.LockNodes;
 import java.util.List;
 import java.util.Optional;
 
-/** The part of a lock's next status, and of its Events, that depends on the mode. {@link LockStatus} writes it. */
-sealed interface ModeStatus permits HolderStatus, ShardStatus {
+/** The part of a lock's next status, and of its Events, that depends on the mode. {@link LockStatusWriter} writes it. */
+sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
 
     /**
      * The changes since the last status: the newly acquired leases, and the former leases whose slots now have no
      * holder.
      */
-    record Moved(List<Holder> acquired, List<Holder> released) {}
+    record HolderChanges(List<Holder> acquired, List<Holder> released) {}
 
     /** The holders in this cluster, by slot. */
     List<Holder> holders();
 
-    /** Formats {@code status.heldBy} from a non-empty list of holders, which may be in any cluster. */
-    String heldBy(List<Holder> everywhere);
+    /** Formats {@code status.formatHeldBy} from a non-empty list of holders, which may be in any cluster. */
+    String formatHeldBy(List<Holder> allHolders);
 
     /** Sets the condition {@code Held} and the related conditions, such as {@code Degraded}. */
-    void describeHolders(Conditions conditions);
+    void setHolderConditions(Conditions conditions);
 
     /** The condition {@code Degraded}, or empty if the lock is not degraded. */
     Optional<DegradedCondition> degraded();
@@ -37,24 +37,24 @@ sealed interface ModeStatus permits HolderStatus, ShardStatus {
      * A mode-specific reason why the lock is not Ready although its pods work, such as a pending change of the shard
      * count.
      */
-    default Optional<LockNodes.Waiting> flaw() {
+    default Optional<LockNodes.Waiting> notReadyReason() {
         return Optional.empty();
     }
 
     /** Advice to append to the message of the condition {@code Ready} when it is true; empty if there is none. */
-    default String advice() {
+    default String readyMessageSuffix() {
         return "";
     }
 
-    default Suspension.Shown pause() {
-        return Suspension.Shown.NOTHING;
+    default PauseController.PauseStatus pauseStatus() {
+        return PauseController.PauseStatus.NOT_PAUSED;
     }
 
     /** Called before the status is written. Records the Events that are correct even if the write fails. */
-    default void beforeWrite(EventRecorder events, Moved moved) {}
+    default void beforeWrite(EventRecorder events, HolderChanges holderChanges) {}
 
     /**
      * Called after a successful write. Records the Events that are correct only if the previous status was up to date.
      */
-    default void afterWrite(EventRecorder events, Moved moved) {}
+    default void afterWrite(EventRecorder events, HolderChanges holderChanges) {}
 }

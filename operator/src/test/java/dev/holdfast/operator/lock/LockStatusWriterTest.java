@@ -37,11 +37,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @ExtendWith(RealApiServer.class)
 @Tag("thorough")
-class LockStatusTest {
+class LockStatusWriterTest {
 
     private final KubernetesClient operator;
 
-    LockStatusTest(ApiServer server) {
+    LockStatusWriterTest(ApiServer server) {
         this.operator = server.operatorClient();
     }
 
@@ -105,13 +105,13 @@ class LockStatusTest {
         LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
 
         LockHolders owners = LockHolders.of("late", pods);
-        var division = new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO);
+        var lockLayout = new ShardMigration.LockLayout(nodes, pods.size(), Optional.empty(), Duration.ZERO);
         status().write(
                         lock,
                         nodes,
                         owners,
                         oneCluster(lock, owners),
-                        new ShardStatus(lock, owners, division, Suspension.Shown.NOTHING));
+                        new ShardStatus(lock, owners, lockLayout, PauseController.PauseStatus.NOT_PAUSED));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         assertThat(shown.holders()).hasSize(64);
@@ -201,7 +201,7 @@ class LockStatusTest {
     private void showDegraded(DistributedLock lock, String aboutNodes, LockHolders pods) {
         AcrossClusters across = oneCluster(lock, pods);
         var mode = new HolderStatus(
-                lock, pods, across, Suspension.Shown.NOTHING, Optional.empty(), DegradedCondition.notReporting(pods));
+                lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), DegradedCondition.detectPodsNotReporting(pods));
         status().write(lock, new LockNodes.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
@@ -221,15 +221,15 @@ class LockStatusTest {
                         pods,
                         across,
                         new HolderStatus(
-                                lock, pods, across, Suspension.Shown.NOTHING, Optional.empty(), Optional.empty()));
+                                lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), Optional.empty()));
     }
 
     private static AcrossClusters oneCluster(DistributedLock lock, LockHolders pods) {
         return AcrossClusters.of(lock, Optional.empty(), Optional.empty(), pods, Optional.empty());
     }
 
-    private LockStatus status() {
-        return new LockStatus(operator, new EventRecorder(operator, Clock.systemUTC()), Clock.systemUTC());
+    private LockStatusWriter status() {
+        return new LockStatusWriter(operator, new EventRecorder(operator, Clock.systemUTC()), Clock.systemUTC());
     }
 
     /** With the longest name that a pod can have. A holder has the slot of its number. */

@@ -14,12 +14,12 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class WaitingPodsTest {
+class WaitingPodNotifierTest {
 
     private final AtomicLong nanos = new AtomicLong();
     private final List<String> events = new ArrayList<>();
-    private final WaitingPods waiting =
-            new WaitingPods((pod, message) -> events.add(pod.getMetadata().getName() + ' ' + message), nanos::get);
+    private final WaitingPodNotifier waiting =
+            new WaitingPodNotifier((pod, message) -> events.add(pod.getMetadata().getName() + ' ' + message), nanos::get);
     private final DistributedLock lock = lock("{}");
 
     @Test
@@ -60,7 +60,7 @@ class WaitingPodsTest {
                 assertThat(tell(lock, pods)).isFalse();
             }
             assertThat(events).hasSize(10 * round);
-            pass(WaitingPods.ROUND);
+            pass(WaitingPodNotifier.RATE_LIMIT_WINDOW);
         }
 
         assertThat(events.stream().map(event -> event.split(" ", -1)[0]).distinct())
@@ -99,7 +99,7 @@ class WaitingPodsTest {
     }
 
     private boolean tell(DistributedLock of, List<Pod> pods) {
-        return waiting.tell(of, LockHolders.of("books", pods));
+        return waiting.notifyWaitingPods(of, LockHolders.of("books", pods));
     }
 
     private void pass(Duration time) {

@@ -25,121 +25,121 @@ import java.util.stream.Collectors;
  * would be failures of the startup probe, from which the kubelet omits the sidecar's response. Thread-safe for
  * different locks.
  */
-final class WaitingPods {
-    static final String REASON = "WaitingForLock";
+final class WaitingPodNotifier {
+    static final String EVENT_REASON = "WaitingForLock";
 
     /**
      * The rate limit on Events for each lock. Each new holder concerns all waiting pods, so without a limit a queue of
      * n Jobs would cause about n squared writes.
      */
-    static final int MOST_IN_A_ROUND = 10;
+    static final int MAX_EVENTS_PER_WINDOW = 10;
 
-    static final Duration ROUND = Duration.ofSeconds(10);
+    static final Duration RATE_LIMIT_WINDOW = Duration.ofSeconds(10);
 
     /**
      * The interval at which an unchanged Event is repeated. The API server deletes Events after an hour, and a pod may
      * wait for days.
      */
-    static final Duration REPEAT = Duration.ofMinutes(55);
+    static final Duration EVENT_REPEAT_INTERVAL = Duration.ofMinutes(55);
 
     /**
      * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
      */
-    private static final Duration FORGET = Duration.ofMinutes(10);
+    private static final Duration IDLE_STATE_TTL = Duration.ofMinutes(10);
 
-    private static final int NAMED = 5;
+    private static final int MAX_LISTED_PODS = 5;
 
-    private final BiConsumer<Pod, String> announce;
+    private final BiConsumer<Pod, String> eventSink;
     private final LongSupplier nanoClock;
     /** The sent Events and the rate limit of each lock, by lock uid. */
-    private final Map<String, Memory> locks = new ConcurrentHashMap<>();
+    private final Map<String, LockEventState> stateByLockUid = new ConcurrentHashMap<>();
 
-    private volatile long tidied;
+    private volatile long lastCleanupNanos;
 
-    private record Told(String message, long at) {}
+    private record SentEvent(String message, long sentAtNanos) {}
 
-    private static final class Memory {
+    private static final class LockEventState {
         /** The last Event of each waiting pod, by pod uid. */
-        private final Map<String, Told> told = new HashMap<>();
+        private final Map<String, SentEvent> sentEvents = new HashMap<>();
 
-        private long roundStart;
-        private int inRound;
-        private volatile long seen;
+        private long windowStartNanos;
+        private int eventsInWindow;
+        private volatile long lastUsedNanos;
 
-        Memory(long now) {
-            roundStart = now;
-            seen = now;
+        LockEventState(long now) {
+            windowStartNanos = now;
+            lastUsedNanos = now;
         }
     }
 
     /**
      * Creates an instance that has sent no Events yet.
      *
-     * @param announce records an Event with the given message on a pod
+     * @param eventSink records an Event with the given message on a pod
      */
-    WaitingPods(BiConsumer<Pod, String> announce, LongSupplier nanoClock) {
-        this.announce = announce;
+    WaitingPodNotifier(BiConsumer<Pod, String> eventSink, LongSupplier nanoClock) {
+        this.eventSink = eventSink;
         this.nanoClock = nanoClock;
-        this.tidied = nanoClock.getAsLong();
+        this.lastCleanupNanos = nanoClock.getAsLong();
     }
 
     /**
      * Records an Event on each waiting pod whose last Event is outdated or about to expire.
      *
      * @param lock the lock with its status from before this reconciliation
-     * @return false if the rate limit has deferred some pods to the next {@link #ROUND}
+     * @return false if the rate limit has deferred some pods to the next {@link #RATE_LIMIT_WINDOW}
      */
-    boolean tell(DistributedLock lock, LockHolders holders) {
+    boolean notifyWaitingPods(DistributedLock lock, LockHolders holders) {
         long now = nanoClock.getAsLong();
         List<Pod> waiting =
-                holders.living().stream().filter(pod -> waits(pod, holders)).toList();
+                holders.living().stream().filter(pod -> isWaitingToStart(pod, holders)).toList();
         boolean isSuspended = lock.getSpec().suspends();
         String message = isSuspended
                 ? "waits for lock " + holders.lock() + ", which is suspended; remove its spec.suspend to resume"
                 : message(holders);
-        Memory memory = locks.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
-            Memory first = new Memory(now);
+        LockEventState state = stateByLockUid.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
+            LockEventState first = new LockEventState(now);
             // If the status is current, an earlier leader has already sent these Events. A restart of the operator must
             // not repeat them.
-            if (isShown(lock, holders)) {
-                waiting.forEach(pod -> first.told.put(uid(pod), new Told(message, now)));
+            if (isStatusCurrent(lock, holders)) {
+                waiting.forEach(pod -> first.sentEvents.put(uid(pod), new SentEvent(message, now)));
             }
             return first;
         });
-        memory.seen = now;
+        state.lastUsedNanos = now;
         forgetDeletedLocks(now);
-        Set<String> uids = waiting.stream().map(WaitingPods::uid).collect(Collectors.toSet());
-        memory.told.keySet().retainAll(uids);
+        Set<String> uids = waiting.stream().map(WaitingPodNotifier::uid).collect(Collectors.toSet());
+        state.sentEvents.keySet().retainAll(uids);
         if (holders.holds().isEmpty() && !isSuspended) {
             return true;
         }
-        if (now - memory.roundStart >= ROUND.toNanos()) {
-            memory.roundStart = now;
-            memory.inRound = 0;
+        if (now - state.windowStartNanos >= RATE_LIMIT_WINDOW.toNanos()) {
+            state.windowStartNanos = now;
+            state.eventsInWindow = 0;
         }
-        Told never = new Told("", now - 2 * REPEAT.toNanos());
+        SentEvent never = new SentEvent("", now - 2 * EVENT_REPEAT_INTERVAL.toNanos());
         List<Pod> due = waiting.stream()
                 .filter(pod -> {
-                    Told told = memory.told.getOrDefault(uid(pod), never);
-                    return !told.message.equals(message) || now - told.at >= REPEAT.toNanos();
+                    SentEvent sent = state.sentEvents.getOrDefault(uid(pod), never);
+                    return !sent.message.equals(message) || now - sent.sentAtNanos >= EVENT_REPEAT_INTERVAL.toNanos();
                 })
-                .sorted(Comparator.comparingLong(pod -> memory.told.getOrDefault(uid(pod), never).at - now))
+                .sorted(Comparator.comparingLong(pod -> state.sentEvents.getOrDefault(uid(pod), never).sentAtNanos - now))
                 .toList();
         for (Pod pod : due) {
-            if (memory.inRound == MOST_IN_A_ROUND) {
+            if (state.eventsInWindow == MAX_EVENTS_PER_WINDOW) {
                 return false;
             }
-            memory.inRound++;
-            memory.told.put(uid(pod), new Told(message, now));
-            announce.accept(pod, message);
+            state.eventsInWindow++;
+            state.sentEvents.put(uid(pod), new SentEvent(message, now));
+            eventSink.accept(pod, message);
         }
         return true;
     }
 
     private void forgetDeletedLocks(long now) {
-        if (now - tidied >= FORGET.toNanos()) {
-            tidied = now;
-            locks.values().removeIf(memory -> now - memory.seen >= FORGET.toNanos());
+        if (now - lastCleanupNanos >= IDLE_STATE_TTL.toNanos()) {
+            lastCleanupNanos = now;
+            stateByLockUid.values().removeIf(state -> now - state.lastUsedNanos >= IDLE_STATE_TTL.toNanos());
         }
     }
 
@@ -147,13 +147,13 @@ final class WaitingPods {
      * Whether the pod is waiting for the lock before it starts its containers. A pod whose containers already run does
      * not count, because it has lost the lock.
      */
-    private static boolean waits(Pod pod, LockHolders holders) {
+    private static boolean isWaitingToStart(Pod pod, LockHolders holders) {
         return Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION))
                 && (holders.isCampaigning(pod) || holders.isSuspended(pod))
                 && "Pending".equals(pod.getStatus().getPhase());
     }
 
-    private static boolean isShown(DistributedLock lock, LockHolders holders) {
+    private static boolean isStatusCurrent(DistributedLock lock, LockHolders holders) {
         DistributedLockStatus status = lock.getStatus();
         if (status == null || status.candidates() != holders.candidates()) {
             return false;
@@ -162,17 +162,17 @@ final class WaitingPods {
         return shown.stream()
                 .map(DistributedLockStatus.Holder::uid)
                 .toList()
-                .equals(holders.pods().stream().map(WaitingPods::uid).toList());
+                .equals(holders.pods().stream().map(WaitingPodNotifier::uid).toList());
     }
 
     private static String message(LockHolders holders) {
         int count = holders.holds().size();
         String names = holders.pods().stream()
-                .limit(NAMED)
+                .limit(MAX_LISTED_PODS)
                 .map(pod -> pod.getMetadata().getName())
                 .collect(joining(", "));
         return "waits for lock " + holders.lock() + ", held by " + (count == 1 ? "pod " : "pods ") + names
-                + (count > NAMED ? " and " + (count - NAMED) + " more" : "")
+                + (count > MAX_LISTED_PODS ? " and " + (count - MAX_LISTED_PODS) + " more" : "")
                 + "; until this pod holds it, the startup probe of container holdfast fails as intended";
     }
 

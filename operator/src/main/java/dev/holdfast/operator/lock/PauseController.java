@@ -43,75 +43,75 @@ import java.util.stream.Collectors;
  *   <li>To resume, the operator first removes the condition {@code Suspended}, and then the marker.
  * </ol>
  */
-final class Suspension {
+final class PauseController {
 
     /**
      * How long a holder gets to hand over before it is displaced. The request takes a few seconds to reach the sidecar,
      * and the last granted validity then lasts at most ten seconds.
      */
-    static final Duration PATIENCE = Duration.ofSeconds(20);
+    static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(20);
 
     private static final Duration DEFAULT_SHARD_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration STEP = Duration.ofSeconds(1);
-    private static final Duration AT_ONCE = Duration.ofMillis(1);
-    private static final Duration LONGEST_REST = Duration.ofSeconds(20);
-    private static final Duration LIFT_AGAIN = Duration.ofSeconds(10);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration IMMEDIATE_REQUEUE_DELAY = Duration.ofMillis(1);
+    private static final Duration MAX_MARKER_REFRESH_INTERVAL = Duration.ofSeconds(20);
+    private static final Duration MARKER_REMOVAL_RETRY_DELAY = Duration.ofSeconds(10);
 
     /**
-     * How long the removal of the pause marker waits for the lock's preferred pods to campaign again. {@link PodNudges}
+     * How long the removal of the pause marker waits for the lock's preferred pods to campaign again. {@link VolumeRefresher}
      * makes three attempts in this time.
      */
-    private static final Duration PREFERRED_PODS = Duration.ofSeconds(12);
+    private static final Duration PREFERRED_POD_WAIT_TIMEOUT = Duration.ofSeconds(12);
 
     /**
      * How long pods must campaign for a lock without a holder before the operator suspects a stray pause marker. Pods
      * acquire a free lock much sooner, and the call to Redis must not delay the update of their Service.
      */
-    private static final Duration SUSPICIOUS = Duration.ofSeconds(3);
+    private static final Duration STRAY_MARKER_CHECK_DELAY = Duration.ofSeconds(3);
 
     /**
      * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
      */
-    private static final Duration FORGET = Duration.ofMinutes(10);
+    private static final Duration IDLE_STATE_TTL = Duration.ofMinutes(10);
 
-    private final NodeBars bars;
+    private final NodeBars lockAdmin;
     private final PodPatches patches;
     private final LongSupplier nanoClock;
     /** The pauses in progress, by lock uid. */
-    private final Map<String, Pause> pauses = new ConcurrentHashMap<>();
+    private final Map<String, PauseProgress> pauses = new ConcurrentHashMap<>();
 
     /** The scheduled removals of pause markers, by lock uid. */
-    private final Map<String, Lift> lifts = new ConcurrentHashMap<>();
+    private final Map<String, MarkerRemoval> markerRemovals = new ConcurrentHashMap<>();
 
     /**
      * The part of a lock's status that describes its pause.
      *
-     * @param isBarred whether the Redis nodes may have a pause marker for the lock
+     * @param mayHavePauseMarker whether the Redis nodes may have a pause marker for the lock
      */
-    record Shown(Optional<SuspendedCondition> condition, boolean isBarred) {
-        static final Shown NOTHING = new Shown(Optional.empty(), false);
+    record PauseStatus(Optional<SuspendedCondition> condition, boolean mayHavePauseMarker) {
+        static final PauseStatus NOT_PAUSED = new PauseStatus(Optional.empty(), false);
     }
 
-    private static final class Pause {
-        private final NodeBars.Bar bar;
+    private static final class PauseProgress {
+        private final NodeBars.Bar pauseMarker;
         /** When each lease was first seen on the Redis nodes, in monotonic nanoseconds. */
-        private final Map<RunningLease, Long> leases = new HashMap<>();
+        private final Map<RunningLease, Long> leaseFirstSeenNanos = new HashMap<>();
         /** The pods that were sent a hand-over request while the Redis nodes had no quorum. */
-        private final Set<String> asked = new HashSet<>();
+        private final Set<String> podsRequestedWithoutQuorum = new HashSet<>();
 
-        private volatile long seen;
+        private volatile long lastUsedNanos;
 
-        Pause(NodeBars.Bar bar, long now) {
-            this.bar = bar;
-            this.seen = now;
+        PauseProgress(NodeBars.Bar bar, long now) {
+            this.pauseMarker = bar;
+            this.lastUsedNanos = now;
         }
     }
 
     /** When to try next to remove a pause marker, and whether all Redis nodes confirmed the last attempt. */
-    private record Lift(long due, boolean isDone) {}
+    private record MarkerRemoval(long dueAtNanos, boolean isDone) {}
 
-    Suspension(NodeBars bars, PodPatches patches, LongSupplier nanoClock) {
-        this.bars = bars;
+    PauseController(NodeBars lockAdmin, PodPatches patches, LongSupplier nanoClock) {
+        this.lockAdmin = lockAdmin;
         this.patches = patches;
         this.nanoClock = nanoClock;
     }
@@ -120,33 +120,33 @@ final class Suspension {
      * Sets or refreshes the pause marker of a paused lock, and displaces overdue holders. Blocks for up to a second
      * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
      */
-    Optional<Finding> bar(
+    Optional<Finding> advancePause(
             DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
         if (!isPaused) {
             pauses.remove(uid(lock));
             return Optional.empty();
         }
-        lifts.remove(uid(lock));
-        if (!isBarred(lock) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
+        markerRemovals.remove(uid(lock));
+        if (!statusRecordsPauseMarker(lock) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        pauses.values().removeIf(other -> now - other.seen > FORGET.toNanos());
-        Pause pause = pauses.computeIfAbsent(
+        pauses.values().removeIf(other -> now - other.lastUsedNanos > IDLE_STATE_TTL.toNanos());
+        PauseProgress pauseProgress = pauses.computeIfAbsent(
                 uid(lock),
-                _ -> new Pause(bars.of(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
-        pause.seen = now;
-        Set<String> displaced = pause.leases.entrySet().stream()
+                _ -> new PauseProgress(lockAdmin.of(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
+        pauseProgress.lastUsedNanos = now;
+        Set<String> displaced = pauseProgress.leaseFirstSeenNanos.entrySet().stream()
                 .filter(lease -> now - lease.getValue()
-                                >= patience(lock, pods.pod(lease.getKey().pod()))
+                                >= displacementTimeout(lock, pods.pod(lease.getKey().pod()))
                                         .toNanos()
-                        && !keeps(lease.getKey().pod(), pods))
+                        && !mustKeepLock(lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
-        Duration watchFor = isRace(List.copyOf(pause.leases.keySet()), pods) ? STEP : Duration.ZERO;
-        Finding finding = pause.bar.advance(set.get(), ready.nodes(), displaced, watchFor);
-        pause.leases.keySet().retainAll(finding.leases());
-        finding.leases().forEach(lease -> pause.leases.putIfAbsent(lease, now));
+        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.leaseFirstSeenNanos.keySet()), pods) ? POLL_INTERVAL : Duration.ZERO;
+        Finding finding = pauseProgress.pauseMarker.advance(set.get(), ready.nodes(), displaced, watchFor);
+        pauseProgress.leaseFirstSeenNanos.keySet().retainAll(finding.leases());
+        finding.leases().forEach(lease -> pauseProgress.leaseFirstSeenNanos.putIfAbsent(lease, now));
         return Optional.of(finding);
     }
 
@@ -155,17 +155,17 @@ final class Suspension {
      * automatically, so it also waits for the running rounds of each pod that has confirmed the new count. Otherwise
      * those rounds would overlap with the work on the new shards.
      */
-    static Duration patience(DistributedLock lock, Optional<Pod> holder) {
+    static Duration displacementTimeout(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
         int shards = Objects.requireNonNullElse(spec.shards(), 0);
         boolean awaitsRounds = !spec.suspends()
-                && holder.filter(pod -> ShardResize.hasConfirmed(
+                && holder.filter(pod -> ShardResize.hasConfirmedShardCount(
                                 shards, lock.getMetadata().getName(), pod))
                         .isPresent();
         return awaitsRounds
-                ? PATIENCE.plus(
+                ? HAND_OVER_TIMEOUT.plus(
                         Objects.requireNonNullElse(spec.shardHandOverTimeout(), DEFAULT_SHARD_HAND_OVER_TIMEOUT))
-                : PATIENCE;
+                : HAND_OVER_TIMEOUT;
     }
 
     /**
@@ -173,29 +173,29 @@ final class Suspension {
      * set. A pod that must keep its lock, such as that of a Job, may hold it for hours, so it counts only while a pod
      * is campaigning.
      */
-    private static boolean isRace(List<RunningLease> leases, LockHolders pods) {
+    private static boolean mayReleaseSoon(List<RunningLease> leases, LockHolders pods) {
         return leases.stream()
-                .anyMatch(lease -> !lease.isDisplaced() && (!keeps(lease.pod(), pods) || isAnyCampaigning(pods)));
+                .anyMatch(lease -> !lease.isDisplaced() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
-    void askHolders(DistributedLock lock, Finding finding, LockHolders pods) {
+    void requestHandovers(DistributedLock lock, Finding finding, LockHolders pods) {
         Map<String, Long> tokens = new HashMap<>();
         finding.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
-        Pause pause = pauses.get(uid(lock));
+        PauseProgress pauseProgress = pauses.get(uid(lock));
         for (LockHolders.Hold hold : pods.holds()) {
             String name = hold.pod().getMetadata().getName();
-            if (SuspendedCondition.isOver(hold, finding)) {
+            if (SuspendedCondition.hasLeaseEnded(hold, finding)) {
                 patches.withdraw(pods.lock(), hold.pod());
             } else if (finding.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
-                    || (pause != null && !isAnyCampaigning(pods) && pause.asked.add(name))) {
+                    || (pauseProgress != null && !isAnyCampaigning(pods) && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
                 tokens.put(name, hold.token());
             }
         }
         tokens.forEach((name, token) -> pods.pod(name)
-                .ifPresent(pod -> ask(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
+                .ifPresent(pod -> requestHandover(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
     /**
@@ -204,46 +204,46 @@ final class Suspension {
      */
     void withdrawExpiredShards(Finding finding, LockHolders owners) {
         owners.holds().stream()
-                .filter(hold -> SuspendedCondition.isOver(hold, finding))
+                .filter(hold -> SuspendedCondition.hasLeaseEnded(hold, finding))
                 .map(LockHolders.Hold::pod)
                 .distinct()
                 .forEach(pod -> patches.withdraw(owners.lock(), pod));
     }
 
     /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */
-    void ask(String lock, Pod pod, ResignRequest request) {
+    void requestHandover(String lock, Pod pod, ResignRequest request) {
         String annotation = PodContract.resignAnnotation(lock);
-        if (!SuspendedCondition.keepsItsLocks(pod)
+        if (!SuspendedCondition.mustKeepLocks(pod)
                 && !request.text().equals(pod.getMetadata().getAnnotations().get(annotation))) {
             patches.annotate(pod, annotation, request.text());
         }
     }
 
     /** Computes what the lock's next status says about the pause. */
-    Shown shown(DistributedLock lock, boolean isPaused, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
+    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
         if (lock.getSpec().suspends()) {
-            return new Shown(
-                    Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isProven(lock))), true);
+            return new PauseStatus(
+                    Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))), true);
         }
-        Lift lift = lifts.get(uid(lock));
-        return new Shown(Optional.empty(), isPaused || (isBarred(lock) && (lift == null || !lift.isDone)));
+        MarkerRemoval markerRemoval = markerRemovals.get(uid(lock));
+        return new PauseStatus(Optional.empty(), isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isDone)));
     }
 
     /** The delay until the next reconciliation of a paused lock. */
-    static Duration untilNextStep(LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
+    static Duration requeueDelay(LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
         if (!(nodes instanceof LockNodes.Ready ready)) {
-            return LONGEST_REST;
+            return MAX_MARKER_REFRESH_INTERVAL;
         }
         if (finding.isEmpty()) {
-            return LockStatus.CACHE_DELAY;
+            return LockStatusWriter.CACHE_SYNC_DELAY;
         }
         // Refresh the marker before a restarted Redis node votes again. Its quarantine lasts longer than
         // maxLeaseDuration.
-        Duration rest = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), LONGEST_REST));
+        Duration refreshInterval = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
         if (finding.get().isBarred()) {
-            return rest;
+            return refreshInterval;
         }
-        return isRace(finding.get().leases(), pods) ? AT_ONCE : Collections.min(List.of(rest, STEP));
+        return mayReleaseSoon(finding.get().leases(), pods) ? IMMEDIATE_REQUEUE_DELAY : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
     }
 
     /**
@@ -253,36 +253,36 @@ final class Suspension {
      * <p>If pods campaign but none gets the lock, it also removes a stray marker that the status does not record. A
      * deleted lock of the same name can leave one behind.
      *
-     * @param seen the state of a shared lock, which shows stray markers directly. Its pods also campaign without
+     * @param sharedLock the state of a shared lock, which shows stray markers directly. Its pods also campaign without
      *     success while another cluster holds or pauses it
      * @return the delay until the next call; empty if nothing is left to do
      */
-    Optional<Duration> lift(
+    Optional<Duration> removePauseMarker(
             DistributedLock lock,
             Optional<RedisNodeSet> set,
             LockNodes nodes,
             LockHolders pods,
-            Optional<SharedLock> seen) {
-        boolean isInVain =
-                seen.map(SharedLock::hasStrayBar).orElseGet(() -> pods.holds().isEmpty() && isAnyCampaigning(pods));
-        if ((!isBarred(lock) && !isInVain) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
-            lifts.remove(uid(lock));
+            Optional<SharedLock> sharedLock) {
+        boolean mayHaveStrayMarker =
+                sharedLock.map(SharedLock::hasStrayBar).orElseGet(() -> pods.holds().isEmpty() && isAnyCampaigning(pods));
+        if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
+            markerRemovals.remove(uid(lock));
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        lifts.values().removeIf(other -> now - other.due > FORGET.toNanos());
-        long due = lifts.computeIfAbsent(
-                        uid(lock), _ -> new Lift(isBarred(lock) ? now : now + SUSPICIOUS.toNanos(), false))
-                .due;
-        if (due - now > 0) {
-            return Optional.of(Duration.ofNanos(due - now).plus(AT_ONCE));
+        markerRemovals.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
+        long dueAtNanos = markerRemovals.computeIfAbsent(
+                        uid(lock), _ -> new MarkerRemoval(statusRecordsPauseMarker(lock) ? now : now + STRAY_MARKER_CHECK_DELAY.toNanos(), false))
+                .dueAtNanos;
+        if (dueAtNanos - now > 0) {
+            return Optional.of(Duration.ofNanos(dueAtNanos - now).plus(IMMEDIATE_REQUEUE_DELAY));
         }
-        if (now - due < PREFERRED_PODS.toNanos() && isPreferredPodStillPaused(lock, pods)) {
-            return Optional.of(STEP);
+        if (now - dueAtNanos < PREFERRED_POD_WAIT_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
+            return Optional.of(POLL_INTERVAL);
         }
-        boolean isDone = bars.lift(set.get(), ready.nodes(), pods.lock());
-        lifts.put(uid(lock), new Lift(now + LIFT_AGAIN.toNanos(), isDone));
-        return Optional.of(isDone && isBarred(lock) ? LockStatus.CACHE_DELAY : LIFT_AGAIN);
+        boolean isDone = lockAdmin.lift(set.get(), ready.nodes(), pods.lock());
+        markerRemovals.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isDone));
+        return Optional.of(isDone && statusRecordsPauseMarker(lock) ? LockStatusWriter.CACHE_SYNC_DELAY : MARKER_REMOVAL_RETRY_DELAY);
     }
 
     /**
@@ -301,15 +301,15 @@ final class Suspension {
                         .noneMatch(pod -> pods.isCampaigning(pod) && rank.applyAsInt(pod) == ranks.getMin());
     }
 
-    private static boolean keeps(String pod, LockHolders pods) {
-        return pods.pod(pod).filter(SuspendedCondition::keepsItsLocks).isPresent();
+    private static boolean mustKeepLock(String pod, LockHolders pods) {
+        return pods.pod(pod).filter(SuspendedCondition::mustKeepLocks).isPresent();
     }
 
     private static boolean isAnyCampaigning(LockHolders pods) {
         return pods.living().stream().anyMatch(pods::isCampaigning);
     }
 
-    private static boolean isBarred(DistributedLock lock) {
+    private static boolean statusRecordsPauseMarker(DistributedLock lock) {
         return lock.getStatus() != null && Boolean.TRUE.equals(lock.getStatus().barred());
     }
 

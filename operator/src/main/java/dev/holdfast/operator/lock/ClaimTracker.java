@@ -1,0 +1,264 @@
+package dev.holdfast.operator.lock;
+
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.LockFile;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Compares the leases that the pods of one lock report with the leases on its Redis nodes. Reports always lag a little,
+ * so a mismatch counts only if a later read confirms it. This class makes no remote calls. Times are monotonic, in
+ * nanoseconds. Thread-safe.
+ *
+ * <p>Redis is read every half lease duration, and the confirming read comes one lease duration after the first
+ * mismatch. A stale claim is therefore detected within two lease durations, or within four seconds if that is longer.
+ */
+final class ClaimTracker {
+
+    private static final Duration MIN_READ_INTERVAL = Duration.ofMillis(500);
+
+    /**
+     * The minimum time between the read that contradicts a claim and the read that confirms it. A sidecar that is short
+     * of CPU waits two seconds between its reports.
+     */
+    private static final Duration MIN_STALE_CLAIM_GRACE_PERIOD = Duration.ofMillis(2500);
+
+    /**
+     * The minimum time that a pod gets to report a lease that Redis shows. The first report of a new sidecar needs a
+     * TLS connection and a RoleBinding. The pod gets no traffic in the meantime.
+     */
+    private static final Duration MIN_UNREPORTED_LEASE_GRACE_PERIOD = Duration.ofSeconds(10);
+
+    /**
+     * The minimum time for which an observed renewal keeps traffic routed to a pod. A read takes five seconds if one
+     * Redis node is unresponsive, and the route must not expire between two reads.
+     */
+    private static final Duration MIN_RENEWAL_LIFETIME = Duration.ofSeconds(6);
+
+    final NodeSetInUse nodeSet;
+
+    private ReportSnapshot reportSnapshot = new ReportSnapshot(Duration.ofSeconds(1), 0, Set.of(), Map.of());
+
+    /** When the last read of Redis started; empty before the first one. */
+    private Optional<Long> lastReadStartNanos = Optional.empty();
+
+    /**
+     * The claims that a read has contradicted, each with the time from which another read can confirm that it has
+     * ended.
+     */
+    private final Map<ReportedClaim, Long> suspectedStaleClaims = new HashMap<>();
+
+    /** The claims whose end a second read has confirmed. */
+    private final Set<ReportedClaim> confirmedStaleClaims = new HashSet<>();
+
+    /** The leases that Redis shows but that their pods do not report, by pod name. */
+    private final Map<String, UnreportedLease> suspectedUnreportedLeases = new HashMap<>();
+
+    /** The names of the pods that are confirmed to hold a lease without reporting it. */
+    private final Set<String> unreportedHolders = new HashSet<>();
+
+    /**
+     * When a read last showed that a pod renewed its unreported lease, by pod name. Only a renewal proves that the pod
+     * is alive, because Redis also names a holder that has crashed.
+     */
+    private final Map<String, Long> lastRenewalNanos = new HashMap<>();
+
+    private record ReportedClaim(String pod, int slot, long token) {
+        static ReportedClaim of(Hold hold) {
+            return new ReportedClaim(hold.pod().getMetadata().getName(), hold.slot(), hold.token());
+        }
+    }
+
+    /**
+     * The leases that one pod reports.
+     *
+     * @param tokens the fencing tokens by slot or shard
+     */
+    private record PodReport(String uid, Map<Integer, Long> tokens) {}
+
+    /**
+     * The state of a pod that Redis shows as a holder although it does not report that.
+     *
+     * @param confirmAtNanos the time from which a read can confirm the missing report
+     * @param sequenceNumberSum the sum of the sequence numbers of the pod's unreported leases, which changes with each renewal
+     */
+    private record UnreportedLease(long confirmAtNanos, long sequenceNumberSum) {}
+
+    /**
+     * A snapshot of the pods' reports. It references no pod objects, so that it does not keep versions in memory that
+     * the cache has replaced.
+     *
+     * @param slotCount the number of slots to read
+     * @param reportsByPod the reports by pod name, for the pods that are expected to report any lease that they hold
+     */
+    record ReportSnapshot(Duration leaseDuration, int slotCount, Set<ReportedClaim> claims, Map<String, PodReport> reportsByPod) {}
+
+    /**
+     * Creates the state for one lock, continuing from what the operator's previous leader recorded.
+     *
+     * @param unreportedHolders the pods that the status lists as not reporting, so that the status does not change
+     * @param routed those of them that get traffic. They keep it for one lease duration, in which this replica can
+     *     observe a renewal
+     */
+    ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routed, long now) {
+        this.nodeSet = nodeSet;
+        this.unreportedHolders.addAll(unreportedHolders);
+        routed.forEach(pod -> lastRenewalNanos.put(pod, now));
+    }
+
+    /**
+     * Stores the pods' current reports, and returns them without the claims that Redis has contradicted.
+     *
+     * @param slots how many holders or shards the lock has
+     */
+    synchronized LockHolders compare(LockHolders pods, Duration lease, int slots) {
+        Set<ReportedClaim> claims = pods.holds().stream()
+                // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
+                .filter(hold -> hold.token() != 0 && hold.slot() < LockFile.MOST_SHARDS)
+                .map(ReportedClaim::of)
+                .collect(toUnmodifiableSet());
+        Map<String, PodReport> reportsByPod = new HashMap<>();
+        for (Pod pod : pods.living()) {
+            Map<Integer, Long> tokens = LockHolders.tokens(pods.lock(), pod);
+            if (!isLeaving(pods.lock(), pod) && !tokens.containsValue(0L)) {
+                reportsByPod.put(pod.getMetadata().getName(), new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
+            }
+        }
+        Map<String, PodReport> before = reportSnapshot.reportsByPod;
+        suspectedStaleClaims.keySet().retainAll(claims);
+        confirmedStaleClaims.retainAll(claims);
+        for (Set<String> names : List.of(suspectedUnreportedLeases.keySet(), unreportedHolders, lastRenewalNanos.keySet())) {
+            names.removeIf(pod -> !reportsByPod.containsKey(pod)
+                    || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
+        }
+        int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
+        reportSnapshot = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
+        return pods.contradictedBy(hold -> confirmedStaleClaims.contains(ReportedClaim.of(hold)), unreportedHolders, renewingUnreportedHolders());
+    }
+
+    private Set<String> renewingUnreportedHolders() {
+        return unreportedHolders.stream().filter(lastRenewalNanos::containsKey).collect(toUnmodifiableSet());
+    }
+
+    /**
+     * Discards the renewals that are older than a lease duration. Returns whether the result of {@link #compare} has
+     * changed.
+     */
+    synchronized boolean expireRenewals(long now) {
+        return lastRenewalNanos.values().removeIf(at -> now - at >= maxNanos(MIN_RENEWAL_LIFETIME, reportSnapshot.leaseDuration));
+    }
+
+    /**
+     * Whether the pod is terminating or reports {@code NotHeld}. Such a pod leaves the Service at once but keeps its
+     * lease until its application has stopped, so it is not expected to report the lease.
+     */
+    private static boolean isLeaving(String lock, Pod pod) {
+        return pod.getMetadata().getDeletionTimestamp() != null
+                || LockHolders.condition(lock, pod)
+                        .filter(it -> ConditionReasons.NOT_HELD.equals(it.getReason()))
+                        .isPresent();
+    }
+
+    /**
+     * Whether Redis should be read now. Locks with the same node set and lease duration become due together, so that
+     * they share a read. Different node sets are staggered.
+     */
+    synchronized boolean isReadDue(long now) {
+        if (lastReadStartNanos.isEmpty()) {
+            return true;
+        }
+        long last = lastReadStartNanos.get();
+        long interval = maxNanos(MIN_READ_INTERVAL, reportSnapshot.leaseDuration.dividedBy(2));
+        long offset = Math.floorMod(nodeSet.set().hashCode() * 1_000_003L, interval);
+        return Math.floorDiv(now + offset, interval) != Math.floorDiv(last + offset, interval)
+                || ((!suspectedStaleClaims.isEmpty() || !suspectedUnreportedLeases.isEmpty()) && hasGraceEnded(last, now));
+    }
+
+    private boolean hasGraceEnded(long after, long now) {
+        return Stream.concat(
+                        suspectedStaleClaims.values().stream(), suspectedUnreportedLeases.values().stream().map(UnreportedLease::confirmAtNanos))
+                .anyMatch(due -> due > after && due <= now);
+    }
+
+    /**
+     * Records the start of a read, and returns the reports to compare it with. Call it before reading Redis, because a
+     * lease that a pod reports later may be newer than the result of the read.
+     */
+    synchronized ReportSnapshot beginRead(long now) {
+        lastReadStartNanos = Optional.of(now);
+        return reportSnapshot;
+    }
+
+    /**
+     * Processes the result of a read that reached a quorum.
+     *
+     * @param before the result of {@link #beginRead}
+     * @return whether the result of {@link #compare} has changed
+     */
+    synchronized boolean completeRead(ReportSnapshot before, NodeEntries.OfLock stored, long now) {
+        long began = lastReadStartNanos.orElseThrow();
+        boolean hasChanged = false;
+        for (ReportedClaim claim : before.claims) {
+            if (!reportSnapshot.claims.contains(claim) || !stored.hasEnded(claim.slot, claim.pod, claim.token)) {
+                suspectedStaleClaims.remove(claim);
+            } else if (suspectedStaleClaims.computeIfAbsent(claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration)) <= began) {
+                hasChanged |= confirmedStaleClaims.add(claim);
+            }
+        }
+
+        Map<String, Long> unreported = findUnreportedLeases(before, stored);
+        Set<String> renewed = renewingUnreportedHolders();
+        suspectedUnreportedLeases.keySet().retainAll(unreported.keySet());
+        lastRenewalNanos.keySet().retainAll(unreported.keySet());
+        hasChanged |= unreportedHolders.retainAll(unreported.keySet());
+        // A holder renews three times per lease duration, so half of that duration includes a renewal.
+        long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, before.leaseDuration.dividedBy(2));
+        for (var pod : unreported.entrySet()) {
+            UnreportedLease last = suspectedUnreportedLeases.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
+            suspectedUnreportedLeases.put(pod.getKey(), new UnreportedLease(last.confirmAtNanos, pod.getValue()));
+            if (last.sequenceNumberSum != pod.getValue()) {
+                lastRenewalNanos.put(pod.getKey(), now);
+            }
+            if (last.confirmAtNanos <= began && lastRenewalNanos.containsKey(pod.getKey())) {
+                hasChanged |= unreportedHolders.add(pod.getKey());
+            }
+        }
+        return hasChanged || !renewed.equals(renewingUnreportedHolders());
+    }
+
+    /**
+     * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns their
+     * {@link UnreportedLease#sequenceNumberSum} by pod name.
+     */
+    private Map<String, Long> findUnreportedLeases(ReportSnapshot before, NodeEntries.OfLock stored) {
+        Map<String, String> podsByHolder = new HashMap<>();
+        before.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
+        Map<String, Long> unreported = new HashMap<>();
+        for (int slot = 0; slot < before.slotCount; slot++) {
+            Optional<NodeEntries.StoredLease> lease = stored.lease(slot);
+            String pod = lease.map(it -> podsByHolder.get(it.holder())).orElse("");
+            PodReport report = before.reportsByPod.get(pod);
+            if (report != null && report.equals(reportSnapshot.reportsByPod.get(pod)) && !report.tokens.containsKey(slot)) {
+                unreported.merge(pod, lease.orElseThrow().operation(), Long::sum);
+            }
+        }
+        return unreported;
+    }
+
+    private static long maxNanos(Duration least, Duration time) {
+        return Collections.max(List.of(least, time)).toNanos();
+    }
+}

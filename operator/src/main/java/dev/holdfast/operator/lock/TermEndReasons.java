@@ -1,0 +1,241 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage;
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.operator.lock.handover.HandoverCause;
+import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.ShardClaims;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Determines when and why a term ended, for the lock's history. It reports only what the former holder's pod shows. */
+record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
+
+    /**
+     * How long after the end of a term the pod's state is still trusted to explain it. Later, that state may belong to
+     * a later term, and the pod's deletion may have another cause.
+     */
+    private static final Duration MAX_EVIDENCE_AGE = Duration.ofMinutes(1);
+
+    /** The tolerance for comparing times, because the timestamps of conditions have whole seconds. */
+    private static final Duration TIMESTAMP_TOLERANCE = Duration.ofSeconds(1);
+
+    /**
+     * How soon after the end of a term the operator must see the pod's report for the shard to count as released. A pod
+     * that keeps other shards reports no release time.
+     */
+    private static final Duration SHARD_RELEASE_REPORT_WINDOW = Duration.ofSeconds(5);
+
+    private static final EndReason NO_RELEASE_REPORTED = new EndReason("Vanished", "it reported no release");
+    private static final EndReason SIDECAR_CRASHED = new EndReason("Vanished", "its sidecar ended without a release");
+
+    private static final EndReason OBSERVED_TOO_LATE =
+            new EndReason("Unknown", "the operator saw the end late; later terms may be missing");
+    private static final EndReason SHARD_RELEASED = new EndReason("Released", "the pod kept other shards");
+
+    /**
+     * The end of a term that only Redis revealed. Later leaders of the operator match this message, so that they do not
+     * accept the pod's stale claim again.
+     */
+    private static final EndReason CONTRADICTED_BY_REDIS =
+            new EndReason("Unknown", "Redis showed the end, which the pod did not report");
+
+    private record EndReason(String reason, @Nullable String message) {
+
+        Turn applyTo(Turn term, Instant until) {
+            return new Turn(
+                    term.pod(), term.slot(), term.fencingToken(), term.since(), until.toString(), reason, message);
+        }
+    }
+
+    boolean isSharded() {
+        return spec.mode() == DistributedLockSpec.Mode.Shards;
+    }
+
+    /** Whether the lock's history says that Redis has shown the end of this lease. */
+    static boolean wasContradicted(DistributedLock lock, Hold hold) {
+        return Stream.ofNullable(lock.getStatus())
+                .flatMap(status -> Stream.ofNullable(status.history()))
+                .flatMap(List::stream)
+                .anyMatch(term -> Objects.equals(CONTRADICTED_BY_REDIS.message, term.message()) && isLeaseOfTerm(hold, term));
+    }
+
+    /** Whether Redis has shown the end of a term that its pod still reports. */
+    boolean isContradicted(Turn term) {
+        return pods.contradicted().stream().anyMatch(hold -> isLeaseOfTerm(hold, term));
+    }
+
+    private static boolean isLeaseOfTerm(Hold hold, Turn term) {
+        return hold.token() == term.fencingToken()
+                && hold.slot() == LockHistory.slotOrZero(term.slot())
+                && hold.pod().getMetadata().getName().equals(term.pod());
+    }
+
+    /**
+     * Returns the term with its end time and reason filled in.
+     *
+     * @param holder the term's holder in the previous status
+     * @param next when the next term of the slot began
+     */
+    Turn endTerm(Turn term, Optional<Holder> holder, Optional<Instant> next) {
+        Optional<Pod> pod = pods.pod(term.pod())
+                .filter(it -> holder.isEmpty()
+                        || Objects.equals(holder.get().uid(), it.getMetadata().getUid()));
+        Instant since = parseTimeOrNow(term.since());
+        Instant noticed = pod.flatMap(this::notHeldReport)
+                .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
+                .orElseGet(() -> parseTimeOrNow(null));
+        Instant end = next.filter(noticed::isAfter).orElse(noticed);
+        Instant until = end.isBefore(since) ? since : end;
+        if (holder.filter(it -> it.uid() == null).isPresent()) {
+            return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
+        }
+        if (isContradicted(term) || pod.filter(pods::isWithdrawn).isPresent()) {
+            return CONTRADICTED_BY_REDIS.applyTo(term, until);
+        }
+        Optional<EndReason> requested = pod.flatMap(it -> reasonFromRequest(it, term));
+        if (until.plus(MAX_EVIDENCE_AGE).isBefore(now)) {
+            return requested.orElse(OBSERVED_TOO_LATE).applyTo(term, until);
+        }
+        if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
+            return new EndReason("PodDeleted", null).applyTo(term, until);
+        }
+        // Prefer the reported time, because a sidecar that has resumed the lease started later than the term.
+        String reported = holder.map(Holder::since).orElse(term.since());
+        return reasonFromPod(pod.get(), term, reported, until).applyTo(term, until);
+    }
+
+    /**
+     * Revises the reason of a term that was recorded as vanished, if the pod's report of the release has arrived since.
+     * A successor may report sooner than the pod that released the lock. A pod that really vanished reports a later
+     * time, or nothing.
+     */
+    Turn reviseIfReleaseReported(Turn term) {
+        if (!Objects.equals(NO_RELEASE_REPORTED.message, term.message())) {
+            return term;
+        }
+        Instant until = parseTimeOrNow(term.until());
+        if (!now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
+                && pods.pod(term.pod())
+                        .filter(pod -> keepsOnlyOtherShards(pod, term))
+                        .isPresent()) {
+            return SHARD_RELEASED.applyTo(term, until);
+        }
+        return pods.pod(term.pod())
+                .filter(pod -> notHeldReport(pod)
+                        .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
+                        .filter(at -> !at.isBefore(parseTimeOrNow(term.since())) && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
+                        .isPresent())
+                .map(pod -> reasonFromPod(pod, term, term.since(), until).applyTo(term, until))
+                .orElse(term);
+    }
+
+    private EndReason reasonFromPod(Pod pod, Turn term, String reportedSince, Instant until) {
+        if (keepsOnlyOtherShards(pod, term)) {
+            // Owning other shards does not prove a graceful release, because the pod may have acquired them after a
+            // crash.
+            String lastRenewal =
+                    until.minus(spec.leaseDuration()).minus(TIMESTAMP_TOLERANCE).toString();
+            return !now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
+                    ? SHARD_RELEASED
+                    : LockHolders.hasSidecarEndedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
+        }
+        Optional<PodCondition> report = notHeldReport(pod);
+        Cause cause = report.flatMap(
+                        it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()))
+                .orElse(null);
+        // A pod that releases the lock reports that at once. A pod that was frozen or down reports only when it
+        // recovers, after its successor's term has begun.
+        boolean isReported = report.filter(
+                        it -> !parseTimeOrNow(it.getLastTransitionTime()).isAfter(until.plus(TIMESTAMP_TOLERANCE)))
+                .isPresent();
+        if (cause == Cause.STOPPING && isReported) {
+            return reasonFromRequest(pod, term).orElse(new EndReason("Released", "its pod or its sidecar ended"));
+        }
+        if (LockHolders.isOver(pod)
+                || LockHolders.hasSidecarEndedSince(reportedSince, pod)
+                || cause == Cause.STARTING) {
+            return SIDECAR_CRASHED;
+        }
+        if (cause == Cause.NO_QUORUM) {
+            return new EndReason("LostQuorum", "too few Redis nodes renewed the lock");
+        }
+        return reasonFromRequest(pod, term).orElseGet(() -> isReported ? reasonWithoutRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
+    }
+
+    /**
+     * Determines why a term ended when the sidecar reported its end without a hand-over request. An unknown cause
+     * yields a plain "Released".
+     */
+    private EndReason reasonWithoutRequest(Pod pod, Turn term, @Nullable Cause cause, Instant until) {
+        Duration maxHold = spec.maxHold();
+        if (cause == Cause.UNHEALTHY) {
+            return new EndReason("Unhealthy", "its application was not healthy or did not run");
+        }
+        if (cause == Cause.LACKS_EARLIER_LOCK) {
+            return new EndReason("Released", "the pod no longer held an earlier lock of its list in holdfast.dev/locks");
+        }
+        if (!isSharded() && LockHistory.slotOrZero(term.slot()) >= spec.holders()) {
+            return new EndReason("Released", "the lock has fewer holders now");
+        }
+        if (maxHold != null && !parseTimeOrNow(term.since()).plus(maxHold).isAfter(until.plus(TIMESTAMP_TOLERANCE))) {
+            return new EndReason("Released", "maxHold was over");
+        }
+        if (Succession.wouldYield(spec, pods).test(pod)) {
+            return new EndReason("HandedOver", "its application had never asked for the lock");
+        }
+        return new EndReason("Released", null);
+    }
+
+    private Optional<EndReason> reasonFromRequest(Pod pod, Turn term) {
+        String cause = HandoverCause.noted(pods.lock(), pod, term.fencingToken())
+                .map(HandoverCause::inHistory)
+                .orElse("on request");
+        return HandoverCause.lastRequest(pods.lock(), pod)
+                .filter(request -> request.token() == term.fencingToken())
+                .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
+                        ? new EndReason("Suspended", null)
+                        : new EndReason("HandedOver", cause));
+    }
+
+    private boolean keepsOnlyOtherShards(Pod pod, Turn term) {
+        return ShardClaims.report(pods.lock(), pod)
+                .filter(report -> report.shards().stream()
+                        .noneMatch(owned ->
+                                owned.shard() == LockHistory.slotOrZero(term.slot()) && owned.token() == term.fencingToken()))
+                .isPresent();
+    }
+
+    /** The pod's condition, if its own sidecar, and not the operator, has set it to false. */
+    private Optional<PodCondition> notHeldReport(Pod pod) {
+        return LockHolders.condition(pods.lock(), pod)
+                .filter(condition -> condition.getStatus().equals("False")
+                        && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));
+    }
+
+    /** Parses a timestamp and truncates it to seconds. Uses the current time if it is absent or malformed. */
+    Instant parseTimeOrNow(@Nullable String text) {
+        try {
+            return (text == null ? now : Instant.parse(text)).truncatedTo(ChronoUnit.SECONDS);
+        } catch (DateTimeException _) {
+            return parseTimeOrNow(null);
+        }
+    }
+}
