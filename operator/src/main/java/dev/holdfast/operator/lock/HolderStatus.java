@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
@@ -16,7 +16,7 @@ import java.util.Optional;
 record HolderStatus(
         DistributedLock lock,
         LockHolders pods,
-        AcrossClusters across,
+        CrossClusterStatus across,
         PauseController.PauseStatus pauseStatus,
         Optional<PreferredCondition> preferred,
         Optional<DegradedCondition> degraded)
@@ -49,7 +49,7 @@ record HolderStatus(
 
     @Override
     public void setHolderConditions(Conditions conditions) {
-        Optional<Holder> elsewhere = across.elsewhere().flatMap(AcrossClusters::withFullName);
+        Optional<Holder> elsewhere = across.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
         } else if (pods.holds().isEmpty()) {
@@ -93,9 +93,9 @@ record HolderStatus(
         if (!pods.notReporting().isEmpty()) {
             return "no pod reports a lease that is valid; see the condition Degraded";
         }
-        if (across.isPausedElsewhere()) {
+        if (across.isPausedByOtherCluster()) {
             return "no pod holds the lock, because it has spec.suspend in cluster "
-                    + String.join(" and ", across.pausing());
+                    + String.join(" and ", across.pausingClusters());
         }
         if (lock.getSpec().suspends()) {
             return "no pod holds the lock, because it has spec.suspend";

@@ -6,7 +6,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.OwnerAwareEventSource;
-import dev.holdfast.operator.lock.clusters.LockNotes;
+import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
 import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -101,7 +101,7 @@ final class LockEventSources {
         nodeSetInformer = sets;
         preparedContext = context;
         SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
-        sharedSets.serve(new LockNotes(
+        sharedSets.serve(new ClusterLockReporter(
                 namespace -> context.getPrimaryCache().list(namespace, _ -> true),
                 namespace -> pods.list(namespace, _ -> true),
                 otherClusters::propagateEvent));

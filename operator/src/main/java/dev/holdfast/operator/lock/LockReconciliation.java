@@ -11,7 +11,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.handover.Handover;
@@ -140,7 +140,7 @@ final class LockReconciliation {
             LockLayout effectiveLayout = pause.filter(Finding::isBarred).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
             LockHolders owners =
                     checkClaims(ShardClaims.of(lock, effectiveLayout.shards(), cachedPods()), effectiveLayout.shards(), nodes, knownSets);
-            AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
+            CrossClusterStatus across = CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
             applyObjects(effectiveLayout, owners, across);
             pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
             refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
@@ -149,15 +149,15 @@ final class LockReconciliation {
             resumeUnlessPaused(nodes, owners, isPaused, pause, isWritten);
         } else {
             LockHolders holders = readHolders(nodes, knownSets);
-            AcrossClusters across = AcrossClusters.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, sharedSetNotNamed);
+            CrossClusterStatus across = CrossClusterStatus.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, sharedSetNotNamed);
             applyObjects(lockLayout, holders, across);
             routeTraffic(
                     holders,
                     unreachableMarker(nodes),
-                    across.elsewhere().isEmpty() && holders.isChangingHands(lock, dependencies.wallClock.instant()));
+                    across.remoteHolder().isEmpty() && holders.isChangingHands(lock, dependencies.wallClock.instant()));
             Succession succession = dependencies.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, pause);
-            refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedElsewhere()));
+            refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedByOtherCluster()));
             PauseController.PauseStatus pauseStatus = dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, holders);
             HolderStatus status =
                     new HolderStatus(lock, holders, across, pauseStatus, preferred, degradedCondition(succession, across));
@@ -178,8 +178,8 @@ final class LockReconciliation {
         Integer shards = lock.getStatus() == null ? null : lock.getStatus().shards();
         if (lock.getSpec().mode() == Mode.Leader) {
             LockHolders holders = readHolders(unknown, knownSets);
-            AcrossClusters across =
-                    AcrossClusters.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, Optional.empty());
+            CrossClusterStatus across =
+                    CrossClusterStatus.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, Optional.empty());
             dependencies.objects.withdrawStaleClaims(holders, errors);
             routeTraffic(holders, Optional.empty(), false);
             Succession succession = dependencies.handover.plan(lock, holders, errors);
@@ -191,8 +191,8 @@ final class LockReconciliation {
             LockHolders owners = checkClaims(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, knownSets);
             LockLayout lockLayout = new LockLayout(
                     unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
-            AcrossClusters across =
-                    AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
+            CrossClusterStatus across =
+                    CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
             dependencies.status.writeHolders(
                     lock, owners, across, new ShardStatus(lock, owners, lockLayout, PauseController.PauseStatus.NOT_PAUSED));
         }
@@ -200,7 +200,7 @@ final class LockReconciliation {
     }
 
     private LockHolders readHolders(LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
-        LockHolders reported = LockHolders.of(name, cachedPods()).supersededBy(AcrossClusters.tokenElsewhere(sharedLock));
+        LockHolders reported = LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
         return checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
     }
 
@@ -224,9 +224,9 @@ final class LockReconciliation {
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseLayout(LockHolders pods, Optional<Waiting> sharedSetNotNamed) {
         LockNodes nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, configuration);
-        nodes = SharingRules.checkNamed(nodes, sharedSetNotNamed, ownedConfiguration);
-        nodes = SharingRules.check(lock, nodes, sharedLock, ownedConfiguration);
-        nodes = SharingRules.isFirstOn(nodes, ownedConfiguration) ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes) : nodes;
+        nodes = SharingRules.blockIfSharedSetNotNamed(nodes, sharedSetNotNamed, ownedConfiguration);
+        nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, ownedConfiguration);
+        nodes = SharingRules.isFirstConfigurationFor(nodes, ownedConfiguration) ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes) : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
                 lock, configuration, secret.flatMap(LockResources::recordedMaxLeaseDuration), nodes, pods);
         lockLayout.requeueDelay().ifPresent(requeueDelays::add);
@@ -249,8 +249,8 @@ final class LockReconciliation {
         return dependencies.claimVerifier.check(lock, used, reported, slots);
     }
 
-    private void applyObjects(LockLayout lockLayout, LockHolders holders, AcrossClusters across) {
-        dependencies.objects.apply(lock, secret, lockLayout, holders, across.isPausedElsewhere(), errors, context);
+    private void applyObjects(LockLayout lockLayout, LockHolders holders, CrossClusterStatus across) {
+        dependencies.objects.apply(lock, secret, lockLayout, holders, across.isPausedByOtherCluster(), errors, context);
         dependencies.objects.withdrawStaleClaims(holders, errors);
     }
 
@@ -290,13 +290,13 @@ final class LockReconciliation {
     }
 
     private Optional<PreferredCondition> reconcileHandovers(
-            Succession succession, AcrossClusters across, Optional<Finding> pause) {
+            Succession succession, CrossClusterStatus across, Optional<Finding> pause) {
         LockHolders holders = succession.pods();
         errors.runRequired("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
         dependencies.handover.untilNextStep(succession).ifPresent(requeueDelays::add);
         // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
-        if (across.handover().filter(it -> it.isNewFor(lock)).isPresent()) {
+        if (across.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
         return PreferredCondition.of(succession);
@@ -309,7 +309,7 @@ final class LockReconciliation {
     private void requestHandover(Succession succession) {
         LockHolders holders = succession.pods();
         Optional<ResignRequest> asked =
-                sharedLock.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.toHolder(lock, it));
+                sharedLock.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.resignRequestForHolder(lock, it));
         if (asked.isEmpty()) {
             dependencies.handover.request(lock, succession);
             return;
@@ -325,7 +325,7 @@ final class LockReconciliation {
         }
     }
 
-    private Optional<DegradedCondition> degradedCondition(Succession succession, AcrossClusters across) {
+    private Optional<DegradedCondition> degradedCondition(Succession succession, CrossClusterStatus across) {
         Optional<Outage> outage =
                 Outage.of(lock.getSpec(), succession.pods(), across, succession::whyUnreadyHolderStays);
         Optional<Duration> grace = dependencies.outageTimers.remainingGracePeriod(lock, outage);
@@ -336,7 +336,7 @@ final class LockReconciliation {
     /**
      * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
      */
-    private boolean writeStatus(LockNodes nodes, LockHolders holders, AcrossClusters across, ModeSpecificStatus mode) {
+    private boolean writeStatus(LockNodes nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
         LockNodes shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
         boolean isWritten = dependencies.status.write(lock, secret, shown, holders, across, mode);
         if (!isWritten) {

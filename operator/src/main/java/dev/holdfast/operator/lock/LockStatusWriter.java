@@ -7,9 +7,9 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.StatusPatch;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
-import dev.holdfast.operator.lock.clusters.Standby;
+import dev.holdfast.operator.lock.clusters.StandbyReadyCondition;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -54,7 +54,7 @@ final class LockStatusWriter {
     }
 
     /** Updates the status of a lock that has no Secret. */
-    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeSpecificStatus mode) {
+    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
         return write(lock, Optional.empty(), nodes, pods, across, mode);
     }
 
@@ -69,7 +69,7 @@ final class LockStatusWriter {
             Optional<Secret> secret,
             LockNodes nodes,
             LockHolders pods,
-            AcrossClusters across,
+            CrossClusterStatus across,
             ModeSpecificStatus mode) {
         String restart = secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
         return write(
@@ -78,14 +78,14 @@ final class LockStatusWriter {
                 across,
                 mode,
                 conditions -> setReadyConditions(
-                        nodes, pods, mode.notReadyReason().or(across::notNamed), mode.readyMessageSuffix(), restart, conditions));
+                        nodes, pods, mode.notReadyReason().or(across::sharedSetNotNamed), mode.readyMessageSuffix(), restart, conditions));
     }
 
     /**
      * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
      * is paused or its spec has changed, because that needs a full reconciliation.
      */
-    void writeHolders(DistributedLock lock, LockHolders pods, AcrossClusters across, ModeSpecificStatus mode) {
+    void writeHolders(DistributedLock lock, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         if (before.observedGeneration() == lock.getMetadata().getGeneration()
                 && !Boolean.TRUE.equals(before.barred())) {
@@ -104,14 +104,14 @@ final class LockStatusWriter {
     private boolean write(
             DistributedLock lock,
             LockHolders pods,
-            AcrossClusters across,
+            CrossClusterStatus across,
             ModeSpecificStatus mode,
             Consumer<Conditions> setReadyConditions) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
         List<Holder> holders = mode.holders();
-        List<Holder> everywhere = withRemoteHolder(holders, across.elsewhere());
+        List<Holder> everywhere = withRemoteHolder(holders, across.remoteHolder());
         ModeSpecificStatus.HolderChanges holderChanges = new ModeSpecificStatus.HolderChanges(
                 LockHistory.acquisitions(history, known, holders),
                 known.stream()
@@ -130,7 +130,7 @@ final class LockStatusWriter {
                 conditions.list(),
                 mode instanceof ShardStatus
                         ? null
-                        : holders.stream().findFirst().or(across::elsewhere).orElse(null),
+                        : holders.stream().findFirst().or(across::remoteHolder).orElse(null),
                 holders,
                 everywhere.isEmpty() ? null : mode.formatHeldBy(everywhere),
                 pods.candidates(),
@@ -143,7 +143,7 @@ final class LockStatusWriter {
                         new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
                 mode.pauseStatus().mayHavePauseMarker() ? true : null,
                 across.cluster().orElse(null),
-                across.standby().map(Standby::clusters).orElse(null),
+                across.standby().map(StandbyReadyCondition::clusters).orElse(null),
                 across.handover().map(ClusterHandover::request).orElse(null),
                 mode.shards() == 0 ? null : mode.shards(),
                 mode.degraded().map(DegradedCondition::pods).orElse(null));
@@ -191,7 +191,7 @@ final class LockStatusWriter {
     }
 
     private static List<Holder> withRemoteHolder(List<Holder> here, Optional<Holder> holder) {
-        return Stream.concat(here.stream(), holder.flatMap(AcrossClusters::withFullName).stream())
+        return Stream.concat(here.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
                 .toList();
     }
 

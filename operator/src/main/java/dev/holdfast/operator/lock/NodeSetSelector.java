@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
-import dev.holdfast.operator.lock.clusters.LockNotes;
+import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -112,19 +112,19 @@ final class NodeSetSelector {
     /**
      * Checks whether the lock should name a shared node set and does not. Before the lock's first configuration, the
      * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
-     * than any such set, so the first report of {@link LockNotes} will include it.
+     * than any such set, so the first report of {@link ClusterLockReporter} will include it.
      */
     Optional<LockNodes.Waiting> checkSharedSetIsNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew
-                        && SharingRules.namesNoSet(lock)
+                        && SharingRules.hasNoExplicitNodeSet(lock)
                         && !nodeSets.clusterName().isEmpty()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(namespace)
                         .list()
                         .getItems()
                 : known.list(namespace, _ -> true).toList();
-        return SharingRules.notNamed(
+        return SharingRules.checkSharedSetIsNamed(
                 lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
     }
 
@@ -134,7 +134,7 @@ final class NodeSetSelector {
      */
     LockNodes checkBeforeFirstConfiguration(DistributedLock lock, LockNodes nodes) {
         if (nodeSets.clusterName().isEmpty()
-                || SharingRules.isForThisCluster(lock)
+                || SharingRules.isForThisClusterOnly(lock)
                 || !(nodes instanceof LockNodes.Ready ready)
                 || ready.nodes().sharing().isPresent()) {
             return nodes;
@@ -146,15 +146,15 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(set -> SharingRules.unpublished(set, sharedSets.published(set, name)).stream())
+                .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.published(set, name)).stream())
                 .<LockNodes>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.notNamed(lock, shared, set -> sharedSets.notes(set, name)))
+                .or(() -> SharingRules.checkSharedSetIsNamed(lock, shared, set -> sharedSets.notes(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .setOf(namespace, name)
                         .filter(former -> shared.stream()
                                 .noneMatch(set -> set.getMetadata().getName().equals(former)))
-                        .map(former -> SharingRules.afterDeletion(name, former)))
+                        .map(former -> SharingRules.sharedSetDeletedReason(name, former)))
                 .orElse(nodes);
     }
 

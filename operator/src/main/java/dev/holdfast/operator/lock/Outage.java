@@ -5,7 +5,7 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -51,9 +51,9 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     static Optional<Outage> of(
             DistributedLockSpec spec,
             LockHolders pods,
-            AcrossClusters across,
+            CrossClusterStatus across,
             Function<Hold, Optional<String>> whyHolderStays) {
-        if (spec.suspends() || across.isPausedElsewhere() || across.elsewhere().isPresent() || pods.candidates() == 0) {
+        if (spec.suspends() || across.isPausedByOtherCluster() || across.remoteHolder().isPresent() || pods.candidates() == 0) {
             return Optional.empty();
         }
         Optional<Outage> ofPrograms = detectNoProgramReady(spec, pods);

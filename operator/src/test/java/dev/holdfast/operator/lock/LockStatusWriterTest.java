@@ -9,7 +9,7 @@ import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import io.fabric8.kubernetes.api.model.Event;
@@ -199,7 +199,7 @@ class LockStatusWriterTest {
     }
 
     private void showDegraded(DistributedLock lock, String aboutNodes, LockHolders pods) {
-        AcrossClusters across = oneCluster(lock, pods);
+        CrossClusterStatus across = oneCluster(lock, pods);
         var mode = new HolderStatus(
                 lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), DegradedCondition.detectPodsNotReporting(pods));
         status().write(lock, new LockNodes.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
@@ -214,7 +214,7 @@ class LockStatusWriterTest {
     }
 
     private boolean show(DistributedLock lock, LockNodes nodes, LockHolders pods) {
-        AcrossClusters across = oneCluster(lock, pods);
+        CrossClusterStatus across = oneCluster(lock, pods);
         return status().write(
                         lock,
                         nodes,
@@ -224,8 +224,8 @@ class LockStatusWriterTest {
                                 lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), Optional.empty()));
     }
 
-    private static AcrossClusters oneCluster(DistributedLock lock, LockHolders pods) {
-        return AcrossClusters.of(lock, Optional.empty(), Optional.empty(), pods, Optional.empty());
+    private static CrossClusterStatus oneCluster(DistributedLock lock, LockHolders pods) {
+        return CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), pods, Optional.empty());
     }
 
     private LockStatusWriter status() {

@@ -107,7 +107,7 @@ class ModeTableLocksTest {
         DistributedLock lock = Serialization.unmarshal(manifest(cell.column().spec()), DistributedLock.class);
 
         // With a configuration, the lock does not wait for the reports of the other clusters.
-        LockNodes allowed = SharingRules.check(lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
+        LockNodes allowed = SharingRules.checkSharedSetUsable(lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
 
         if (cell.works()) {
             assertThat(allowed).isEqualTo(shared);

@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class OutageTest {
 
     private static final String LATER = "2026-01-01T01:00:00Z";
-    private static final AcrossClusters ALONE = across(Optional.empty(), List.of());
+    private static final CrossClusterStatus ALONE = across(Optional.empty(), List.of());
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
@@ -155,12 +155,12 @@ class OutageTest {
                 {"metadata": {"uid": "1"}, "status": {"conditions": [{"reason": "%s"}]}}""".formatted(reason), DistributedLock.class);
     }
 
-    private static Optional<Outage> outage(String spec, String pods, AcrossClusters across) {
+    private static Optional<Outage> outage(String spec, String pods, CrossClusterStatus across) {
         return Outage.of(spec(spec), pods(pods), across, _ -> Optional.of("it stays"));
     }
 
-    private static AcrossClusters across(Optional<Holder> elsewhere, List<String> pausing) {
-        return new AcrossClusters(
+    private static CrossClusterStatus across(Optional<Holder> elsewhere, List<String> pausing) {
+        return new CrossClusterStatus(
                 Optional.empty(), elsewhere, pausing, Optional.empty(), Optional.empty(), Optional.empty());
     }
 

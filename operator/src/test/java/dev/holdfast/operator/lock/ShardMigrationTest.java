@@ -167,7 +167,7 @@ class ShardMigrationTest {
     void aSetThatClustersShareRefusesShards() {
         Ready shared = ready(Optional.of(new Sharing("fra", List.of("dub", "fra"))));
 
-        assertThat(SharingRules.check(lock, shared, Optional.empty(), Optional.empty()))
+        assertThat(SharingRules.checkSharedSetUsable(lock, shared, Optional.empty(), Optional.empty()))
                 .isInstanceOfSatisfying(
                         Waiting.class, refusal -> assertThat(refusal.reason()).isEqualTo("NotAcrossClusters"));
     }

@@ -5,7 +5,7 @@ import static dev.holdfast.operator.lock.SimulatedApi.LOCK;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
-import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.handover.OfflineHandoverRequester;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -125,7 +125,7 @@ final class SimulatedReconciler {
         handover.request(lock, succession, writes::annotate);
         handover.untilNextStep(succession).ifPresent(this::requeue);
 
-        AcrossClusters alone = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
+        CrossClusterStatus alone = CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
         Optional<Outage> outage = Outage.of(lock.getSpec(), holders, alone, succession::whyUnreadyHolderStays);
         Optional<Duration> grace = outages.remainingGracePeriod(lock, outage);
         grace.ifPresent(this::requeue);

@@ -8,7 +8,7 @@ import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.HandOverRequest;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.lock.clusters.LockNote.MoveTo;
+import dev.holdfast.operator.lock.clusters.ClusterLockReport.MoveRequest;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.clusters.SharedLock.Renewed;
 import io.fabric8.kubernetes.api.model.Condition;
@@ -21,26 +21,26 @@ import org.jspecify.annotations.Nullable;
  * {@code holdfast.dev/hand-over}.
  *
  * <p>The operator that sees the annotation binds the request to the current holder's fencing token, and records that in
- * the status and in its {@link LockNote}. The operator of the holder's cluster then passes the request to the pod. A
+ * the status and in its {@link ClusterLockReport}. The operator of the holder's cluster then passes the request to the pod. A
  * request therefore works from any cluster, and takes effect only once, even if the annotation stays in Git.
  */
 public record ClusterHandover(HandOverRequest request, String reason, String message) {
 
     static final String TYPE = "HandedOver";
 
-    private static final String REQUESTED = "HandOverRequested";
-    private static final String FAILED = "HandOverFailed";
-    private static final String AGAIN = "; to ask again, change the annotation, for example by a word after the name";
+    private static final String REASON_REQUESTED = "HandOverRequested";
+    private static final String REASON_FAILED = "HandOverFailed";
+    private static final String RETRY_ADVICE = "; to ask again, change the annotation, for example by a word after the name";
 
-    private static final int LONGEST = 300;
+    private static final int MAX_REQUEST_CHARS = 300;
 
     boolean isDone() {
         return reason.equals(TYPE);
     }
 
     /** Whether a hand-over is now requested, and the lock's status has not recorded that yet. */
-    public boolean isNewFor(DistributedLock lock) {
-        return reason.equals(REQUESTED) && !shown(lock).equals(Optional.of(this));
+    public boolean isUnrecordedRequest(DistributedLock lock) {
+        return reason.equals(REASON_REQUESTED) && !fromStatus(lock).equals(Optional.of(this));
     }
 
     /**
@@ -48,7 +48,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
      *
      * @param isShared whether clusters share the lock's node set
      */
-    static Optional<ClusterHandover> next(DistributedLock lock, boolean isShared, Optional<SharedLock> seen) {
+    static Optional<ClusterHandover> next(DistributedLock lock, boolean isShared, Optional<SharedLock> sharedLock) {
         String text = lock.getMetadata()
                 .getAnnotations()
                 .getOrDefault(PodContract.HAND_OVER_ANNOTATION, "")
@@ -56,77 +56,77 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         if (text.isEmpty()) {
             return Optional.empty();
         }
-        String asked =
-                text.substring(0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), LONGEST)));
+        String requestText =
+                text.substring(0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_REQUEST_CHARS)));
         Optional<ClusterHandover> before =
-                shown(lock).filter(it -> it.request.request().equals(asked));
-        if (before.filter(it -> it.isDone() || it.reason.equals(FAILED)).isPresent()) {
+                fromStatus(lock).filter(it -> it.request.request().equals(requestText));
+        if (before.filter(it -> it.isDone() || it.reason.equals(REASON_FAILED)).isPresent()) {
             return before;
         }
         if (!isShared || lock.getSpec().mode() != Mode.Leader) {
             return Optional.of(of(
-                    asked,
+                    requestText,
                     null,
                     "NotAcrossClusters",
                     "only a lock of mode Leader on a set with"
                             + " external.clusters can move to a cluster; remove the annotation"));
         }
         Optional<Long> token = before.map(it -> it.request.fencingToken());
-        return seen.flatMap(it -> step(asked, token, it))
+        return sharedLock.flatMap(it -> advance(requestText, token, it))
                 .or(() -> before.filter(_ -> token.isPresent()))
                 .or(() -> Optional.of(
-                        of(asked, null, "NotHeld", "the request waits until the Redis nodes show a holder")));
+                        of(requestText, null, "NotHeld", "the request waits until the Redis nodes show a holder")));
     }
 
-    private static Optional<ClusterHandover> step(String asked, Optional<Long> token, SharedLock seen) {
-        String cluster = target(asked);
-        if (!seen.sharing().clusters().contains(cluster)) {
+    private static Optional<ClusterHandover> advance(String requestText, Optional<Long> token, SharedLock sharedLock) {
+        String cluster = targetCluster(requestText);
+        if (!sharedLock.sharing().clusters().contains(cluster)) {
             return Optional.of(of(
-                    asked,
+                    requestText,
                     null,
                     "UnknownCluster",
                     "the set has no cluster " + cluster + "; write one of "
-                            + String.join(", ", seen.sharing().clusters())));
+                            + String.join(", ", sharedLock.sharing().clusters())));
         }
-        return seen.lease().map(lease -> {
+        return sharedLock.lease().map(lease -> {
             if (lease.cluster().equals(cluster)) {
-                return of(asked, token.orElse(null), TYPE, "the lock came to cluster " + cluster + AGAIN);
+                return of(requestText, token.orElse(null), TYPE, "the lock came to cluster " + cluster + RETRY_ADVICE);
             }
             if (token.filter(earlier -> earlier < lease.token()).isPresent()) {
                 return of(
-                        asked,
+                        requestText,
                         token.get(),
-                        FAILED,
-                        "no pod of cluster " + cluster + " took the lock, but " + lease.holder() + " did" + AGAIN);
+                        REASON_FAILED,
+                        "no pod of cluster " + cluster + " took the lock, but " + lease.holder() + " did" + RETRY_ADVICE);
             }
-            return token.isEmpty() && Standby.waiting(seen, cluster) == 0
+            return token.isEmpty() && StandbyReadyCondition.queuedCandidateCount(sharedLock, cluster) == 0
                     ? of(
-                            asked,
+                            requestText,
                             null,
-                            Standby.MISSING,
+                            StandbyReadyCondition.REASON_NO_STANDBY,
                             "the request waits until cluster " + cluster + " has a candidate")
-                    : requested(asked, lease);
+                    : requested(requestText, lease);
         });
     }
 
-    private static ClusterHandover requested(String asked, Renewed lease) {
+    private static ClusterHandover requested(String requestText, Renewed lease) {
         return of(
-                asked,
+                requestText,
                 lease.token(),
-                REQUESTED,
+                REASON_REQUESTED,
                 "the operator of cluster " + lease.cluster() + " asks " + Sharing.podOf(lease.holder())
                         + " to hand over, unless its containers would run on without the lock");
     }
 
-    private static ClusterHandover of(String asked, @Nullable Long token, String reason, String message) {
-        return new ClusterHandover(new HandOverRequest(asked, token), reason, message);
+    private static ClusterHandover of(String requestText, @Nullable Long token, String reason, String message) {
+        return new ClusterHandover(new HandOverRequest(requestText, token), reason, message);
     }
 
-    private static String target(String asked) {
-        return asked.split("\\s", 2)[0];
+    private static String targetCluster(String requestText) {
+        return requestText.split("\\s", 2)[0];
     }
 
-    private static Optional<ClusterHandover> shown(DistributedLock lock) {
+    private static Optional<ClusterHandover> fromStatus(DistributedLock lock) {
         Optional<DistributedLockStatus> status = Optional.ofNullable(lock.getStatus());
         Optional<Condition> condition = status.flatMap(it -> Conditions.find(it.conditions(), TYPE));
         return status.map(DistributedLockStatus::handOver)
@@ -134,26 +134,26 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
     }
 
     /** The request that the lock's status records as pending. Empty once it has succeeded or failed. */
-    static Optional<MoveTo> pending(DistributedLock lock) {
-        return shown(lock)
-                .filter(it -> it.reason.equals(REQUESTED))
+    static Optional<MoveRequest> pendingRequest(DistributedLock lock) {
+        return fromStatus(lock)
+                .filter(it -> it.reason.equals(REASON_REQUESTED))
                 .flatMap(it -> Optional.ofNullable(it.request.fencingToken())
-                        .map(token -> new MoveTo(token, target(it.request.request()))));
+                        .map(token -> new MoveRequest(token, targetCluster(it.request.request()))));
     }
 
     /**
      * The request to send to the holder, because another cluster has paused the lock or because any cluster has
      * requested a hand-over. The request's fencing token identifies the holder.
      */
-    public static Optional<ResignRequest> toHolder(DistributedLock lock, SharedLock seen) {
-        if (!seen.pausingElsewhere().isEmpty()) {
-            return seen.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
+    public static Optional<ResignRequest> resignRequestForHolder(DistributedLock lock, SharedLock sharedLock) {
+        if (!sharedLock.pausingElsewhere().isEmpty()) {
+            return sharedLock.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
         }
-        Stream<MoveTo> others = seen.sharing().others().stream()
-                .map(cluster -> LockNote.parse(seen.notes().getOrDefault(cluster, "")))
-                .flatMap(note -> note instanceof LockNote.Inside inside ? inside.request().stream() : Stream.empty());
-        return seen.lease()
-                .flatMap(lease -> Stream.concat(pending(lock).stream(), others)
+        Stream<MoveRequest> others = sharedLock.sharing().others().stream()
+                .map(cluster -> ClusterLockReport.parse(sharedLock.notes().getOrDefault(cluster, "")))
+                .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet ? onSharedSet.request().stream() : Stream.empty());
+        return sharedLock.lease()
+                .flatMap(lease -> Stream.concat(pendingRequest(lock).stream(), others)
                         .filter(request -> request.token() == lease.token())
                         .findFirst())
                 .map(request -> new ResignRequest(request.token(), Sharing.holder("", request.cluster())));

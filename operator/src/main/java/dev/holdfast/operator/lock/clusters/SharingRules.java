@@ -38,12 +38,12 @@ import java.util.stream.Stream;
  */
 public final class SharingRules {
 
-    static final String NOT_NAMED = "NodeSetNotNamed";
+    static final String REASON_NODE_SET_NOT_NAMED = "NodeSetNotNamed";
 
     private SharingRules() {}
 
     /** Whether the lock's author left {@code nodeSet} unset, even if the webhook has filled it in since. */
-    public static boolean namesNoSet(DistributedLock lock) {
+    public static boolean hasNoExplicitNodeSet(DistributedLock lock) {
         boolean isBoundByWebhook =
                 PodContract.OWN_NODE_SET.equals(lock.getSpec().nodeSet())
                         && PodContract.OWN_NODE_SET.equals(
@@ -57,7 +57,7 @@ public final class SharingRules {
      * @param sets the node sets of the lock's namespace
      * @param notes returns what the other clusters of a set report about this lock
      */
-    public static Optional<Waiting> notNamed(
+    public static Optional<Waiting> checkSharedSetIsNamed(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
         List<RedisNodeSet> shared = sets.stream()
                 .filter(set -> !NodeSetNames.sharingClusters(set).isEmpty())
@@ -66,15 +66,15 @@ public final class SharingRules {
                         .anyMatch(set -> set.getMetadata()
                                 .getName()
                                 .equals(lock.getSpec().nodeSet()))
-                || isForThisCluster(lock);
+                || isForThisClusterOnly(lock);
         return shared.stream()
                 .filter(_ -> !isSettled)
-                .filter(set -> namesNoSet(lock)
-                        || notes.apply(set).map(LockNote::parse).anyMatch(LockNote.Inside.class::isInstance))
+                .filter(set -> hasNoExplicitNodeSet(lock)
+                        || notes.apply(set).map(ClusterLockReport::parse).anyMatch(ClusterLockReport.OnSharedSet.class::isInstance))
                 .map(set -> set.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(set -> new Waiting(
-                        NOT_NAMED,
+                        REASON_NODE_SET_NOT_NAMED,
                         "clusters share " + NodeSetNames.displayName(set)
                                 + " of this namespace, but this lock does not name it, so"
                                 + " each cluster could have a holder; scale its pods to zero, delete it, and apply it with"
@@ -82,7 +82,7 @@ public final class SharingRules {
                                 + PodContract.THIS_CLUSTER_ONLY_ANNOTATION + "=true"));
     }
 
-    public static boolean isForThisCluster(DistributedLock lock) {
+    public static boolean isForThisClusterOnly(DistributedLock lock) {
         return "true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
     }
 
@@ -90,10 +90,10 @@ public final class SharingRules {
      * Makes a lock that does not use this shared node set wait until this cluster has published that fact on the set
      * (rule 3 of this class).
      */
-    public static Optional<Waiting> unpublished(RedisNodeSet set, Optional<String> published) {
+    public static Optional<Waiting> checkReportIsPublished(RedisNodeSet set, Optional<String> published) {
         return published
-                        .map(LockNote::parse)
-                        .filter(LockNote.Outside.class::isInstance)
+                        .map(ClusterLockReport::parse)
+                        .filter(ClusterLockReport.OnOtherNodes.class::isInstance)
                         .isPresent()
                 ? Optional.empty()
                 : Optional.of(new Waiting(
@@ -105,7 +105,7 @@ public final class SharingRules {
     }
 
     /** The reason to wait for a lock whose shared node set was deleted in this cluster (rule 4 of this class). */
-    public static Waiting afterDeletion(String lock, String set) {
+    public static Waiting sharedSetDeletedReason(String lock, String set) {
         return new Waiting(
                 "SharedSetDeleted",
                 "clusters shared this lock on " + NodeSetNames.displayName(set)
@@ -117,7 +117,7 @@ public final class SharingRules {
      * Withholds the Redis nodes from a lock that should name a shared node set and does not. A lock that already has a
      * configuration keeps its nodes, and a lock that waits for a node set migration keeps that reason.
      */
-    public static LockNodes checkNamed(LockNodes nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
+    public static LockNodes blockIfSharedSetNotNamed(LockNodes nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
         return notNamed.isPresent() && configuration.isEmpty() && !waitsToMove ? notNamed.get() : nodes;
@@ -128,28 +128,28 @@ public final class SharingRules {
      *
      * @param configuration the configuration that the lock's sidecars read last
      */
-    public static LockNodes check(
-            DistributedLock lock, LockNodes nodes, Optional<SharedLock> seen, Optional<String> configuration) {
+    public static LockNodes checkSharedSetUsable(
+            DistributedLock lock, LockNodes nodes, Optional<SharedLock> sharedLock, Optional<String> configuration) {
         if (!(nodes instanceof Ready ready) || ready.nodes().sharing().isEmpty()) {
             return nodes;
         }
-        boolean isFirst = isFirstOn(nodes, configuration);
-        return unfit(lock)
-                .or(() -> seen.flatMap(SharedLock::refusal).map(it -> new Waiting(it.reason(), it.message())))
-                .or(() -> isFirst ? beforeFirst(ready, seen) : Optional.empty())
+        boolean isFirst = isFirstConfigurationFor(nodes, configuration);
+        return checkSpecIsShareable(lock)
+                .or(() -> sharedLock.flatMap(SharedLock::refusal).map(it -> new Waiting(it.reason(), it.message())))
+                .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
                 .<LockNodes>map(refusal -> refusal)
                 .orElse(nodes);
     }
 
     /** Whether the lock is about to get its first configuration for these nodes. */
-    public static boolean isFirstOn(LockNodes nodes, Optional<String> configuration) {
+    public static boolean isFirstConfigurationFor(LockNodes nodes, Optional<String> configuration) {
         return nodes instanceof Ready ready
                 && !configuration
                         .flatMap(text -> LockFile.uidIn(Json.parseObject(text)))
                         .equals(Optional.of(ready.nodes().uid()));
     }
 
-    private static Optional<Waiting> unfit(DistributedLock lock) {
+    private static Optional<Waiting> checkSpecIsShareable(DistributedLock lock) {
         if (lock.getSpec().mode() == Mode.Shards) {
             return Optional.of(new Waiting(
                     "NotAcrossClusters",
@@ -174,15 +174,15 @@ public final class SharingRules {
      * Makes a lock wait for its first configuration on a shared node set while the other clusters' reports are
      * unavailable, or while one of them has the lock on other Redis nodes (rule 2 of this class).
      */
-    private static Optional<Waiting> beforeFirst(Ready ready, Optional<SharedLock> seen) {
+    private static Optional<Waiting> checkOtherClusterReports(Ready ready, Optional<SharedLock> sharedLock) {
         String set = NodeSetNames.displayName(ready.nodes().name());
-        if (seen.filter(SharedLock::hasName).isEmpty()) {
+        if (sharedLock.filter(SharedLock::hasName).isEmpty()) {
             return Optional.of(new Waiting(
                     "NodeSetStarting", "the operator has not reached a quorum of " + set + " yet; see its status"));
         }
-        Sharing sharing = seen.orElseThrow().sharing();
+        Sharing sharing = sharedLock.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
-            String note = seen.orElseThrow().notes().get(cluster);
+            String note = sharedLock.orElseThrow().notes().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.quorum()) {
@@ -190,16 +190,16 @@ public final class SharingRules {
                         "NodeSetStarting",
                         set + " starts when cluster " + cluster + " reaches it too; see its status"));
             }
-            if (note != null && LockNote.parse(note) instanceof LockNote.Outside) {
+            if (note != null && ClusterLockReport.parse(note) instanceof ClusterLockReport.OnOtherNodes) {
                 return Optional.of(new Waiting(
-                        "OtherNodesElsewhere", outside(cluster, ready.nodes().name())));
+                        "OtherNodesElsewhere", otherNodesMessage(cluster, ready.nodes().name())));
             }
         }
         return Optional.empty();
     }
 
-    /** The message for a cluster that reports {@link LockNote.Outside}, with advice on what to do. */
-    static String outside(String cluster, String set) {
+    /** The message for a cluster that reports {@link ClusterLockReport.OnOtherNodes}, with advice on what to do. */
+    static String otherNodesMessage(String cluster, String set) {
         return "cluster " + cluster
                 + " has a lock of this name on other Redis nodes; there, scale its pods to zero, delete it,"
                 + " and apply it with nodeSet: " + set;

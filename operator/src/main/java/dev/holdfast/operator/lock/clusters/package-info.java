@@ -8,9 +8,9 @@
  *   <li>In the cluster with {@code spec.suspend}, {@code PauseController} uses {@code NodeBars} and {@code LockBar} to run
  *       {@code bar.lua}. The script sets the lock's pause marker, and adds the cluster's name to the key
  *       {@code pausing:<lock>}.
- *   <li>In the other cluster, {@code SharedSetWatch} polls that key through {@code ClusterBoard}. {@code LockNotes}
+ *   <li>In the other cluster, {@code SharedSetWatch} polls that key through {@code ClusterBoard}. {@code ClusterLockReporter}
  *       triggers a reconciliation, which reads the result as {@code SharedLock}.
- *   <li>{@code AcrossClusters} reports that another cluster has paused the lock, so the lock's Secret tells the
+ *   <li>{@code CrossClusterStatus} reports that another cluster has paused the lock, so the lock's Secret tells the
  *       sidecars not to campaign.
  *   <li>{@code ClusterHandover} requests that the holder release the lock in favor of the pause marker.
  * </ol>

@@ -8,31 +8,31 @@ import java.util.regex.Pattern;
  * What the operator of one cluster reports to the other clusters about a lock. The reports are stored on their shared
  * node set.
  */
-sealed interface LockNote {
+sealed interface ClusterLockReport {
 
-    Pattern SHARED = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
+    Pattern SHARED_SET_FORMAT = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
 
     /** The cluster has no lock of this name, or one that none of its pods can hold. */
-    record None() implements LockNote {}
+    record NoLock() implements ClusterLockReport {}
 
     /** Pods of the cluster may hold a lock of this name on Redis nodes other than the shared node set. */
-    record Outside() implements LockNote {}
+    record OnOtherNodes() implements ClusterLockReport {}
 
     /**
      * The cluster has the lock on the shared node set.
      *
      * @param candidates how many of the cluster's pods have a running sidecar
      */
-    record Inside(int candidates, Optional<MoveTo> request) implements LockNote {}
+    record OnSharedSet(int candidates, Optional<MoveRequest> request) implements ClusterLockReport {}
 
     /** A user's request that the holder with this fencing token hand the lock over to a cluster. */
-    record MoveTo(long token, String cluster) {}
+    record MoveRequest(long token, String cluster) {}
 
     default String text() {
         return switch (this) {
-            case None _ -> "";
-            case Outside _ -> "outside";
-            case Inside(var candidates, var request) ->
+            case NoLock _ -> "";
+            case OnOtherNodes _ -> "outside";
+            case OnSharedSet(var candidates, var request) ->
                 candidates
                         + request.map(it -> "," + it.token() + ',' + it.cluster())
                                 .orElse("");
@@ -41,15 +41,15 @@ sealed interface LockNote {
 
     /**
      * Parses the result of {@link #text}. An unknown format, as a later version may write it, is parsed as
-     * {@link None}.
+     * {@link NoLock}.
      */
-    static LockNote parse(String text) {
-        Matcher found = SHARED.matcher(text);
+    static ClusterLockReport parse(String text) {
+        Matcher found = SHARED_SET_FORMAT.matcher(text);
         if (!found.matches()) {
-            return text.equals(new Outside().text()) ? new Outside() : new None();
+            return text.equals(new OnOtherNodes().text()) ? new OnOtherNodes() : new NoLock();
         }
-        return new Inside(
+        return new OnSharedSet(
                 Integer.parseInt(found.group(1)),
-                Optional.ofNullable(found.group(2)).map(token -> new MoveTo(Long.parseLong(token), found.group(3))));
+                Optional.ofNullable(found.group(2)).map(token -> new MoveRequest(Long.parseLong(token), found.group(3))));
     }
 }

@@ -20,13 +20,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Builds the {@link LockNote} of each lock in this cluster. It reads the same cache as the reconciler, so it knows
+ * Builds the {@link ClusterLockReport} of each lock in this cluster. It reads the same cache as the reconciler, so it knows
  * every lock that has a configuration.
  *
  * @param locks returns the locks of a namespace
  * @param pods returns the pods of a namespace that have a sidecar injected
  */
-public record LockNotes(
+public record ClusterLockReporter(
         Function<String, Stream<DistributedLock>> locks,
         Function<String, Stream<Pod>> pods,
         Consumer<ResourceID> onChange)
@@ -52,46 +52,46 @@ public record LockNotes(
                         .forEach(lock -> podsByLock
                                 .computeIfAbsent(lock, _ -> new ArrayList<>())
                                 .add(pod)));
-        Map<String, LockNote> notes = new HashMap<>();
+        Map<String, ClusterLockReport> notes = new HashMap<>();
         // Start from the pods, because they keep running after their lock is deleted.
         podsByLock.forEach((lock, its) -> notes.put(
                 lock,
                 LockHolders.of(lock, its).livingOnAnother(name).findAny().isPresent()
-                        ? new LockNote.Outside()
-                        : new LockNote.None()));
+                        ? new ClusterLockReport.OnOtherNodes()
+                        : new ClusterLockReport.NoLock()));
         locks.apply(set.getMetadata().getNamespace()).forEach(lock -> {
             String own = lock.getMetadata().getName();
-            notes.put(own, note(lock, name, LockHolders.of(own, podsByLock.getOrDefault(own, List.of()))));
+            notes.put(own, reportFor(lock, name, LockHolders.of(own, podsByLock.getOrDefault(own, List.of()))));
         });
         return notes.entrySet().stream()
-                .filter(note -> !(note.getValue() instanceof LockNote.None))
+                .filter(note -> !(note.getValue() instanceof ClusterLockReport.NoLock))
                 .collect(Collectors.toUnmodifiableMap(
                         Map.Entry::getKey, note -> note.getValue().text()));
     }
 
-    private static LockNote note(DistributedLock lock, String set, LockHolders pods) {
+    private static ClusterLockReport reportFor(DistributedLock lock, String set, LockHolders pods) {
         String reason = Optional.ofNullable(lock.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), "NodeSetReady"))
                 .map(condition -> condition.getReason())
                 .orElse("");
-        if (reason.equals(SharingRules.NOT_NAMED)) {
+        if (reason.equals(SharingRules.REASON_NODE_SET_NOT_NAMED)) {
             // The lock has no configuration, so only the pods of an earlier lock can run.
             return pods.livingOnAnother(set).anyMatch(LockHolders::hasRunSidecar)
-                    ? new LockNote.Outside()
-                    : new LockNote.None();
+                    ? new ClusterLockReport.OnOtherNodes()
+                    : new ClusterLockReport.NoLock();
         }
         boolean isOutside = !set.equals(lock.getSpec().nodeSet())
                 || reason.equals(Waiting.NODE_SET_REPLACED)
                 || pods.livingOnAnother(set).findAny().isPresent();
         return isOutside
-                ? new LockNote.Outside()
-                : new LockNote.Inside(pods.candidates(), ClusterHandover.pending(lock));
+                ? new ClusterLockReport.OnOtherNodes()
+                : new ClusterLockReport.OnSharedSet(pods.candidates(), ClusterHandover.pendingRequest(lock));
     }
 
     @Override
     public Set<String> sharedIn(Map<String, String> notes) {
         return notes.entrySet().stream()
-                .filter(note -> LockNote.parse(note.getValue()) instanceof LockNote.Inside)
+                .filter(note -> ClusterLockReport.parse(note.getValue()) instanceof ClusterLockReport.OnSharedSet)
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toSet());
     }

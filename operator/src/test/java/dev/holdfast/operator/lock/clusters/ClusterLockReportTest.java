@@ -7,28 +7,28 @@ import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-class LockNoteTest {
+class ClusterLockReportTest {
 
     @Test
     void readsWhatItWritesAsOneWord() {
         Random random = new Random(36);
-        Stream<LockNote> inside = Stream.<LockNote>generate(() -> new LockNote.Inside(
+        Stream<ClusterLockReport> inside = Stream.<ClusterLockReport>generate(() -> new ClusterLockReport.OnSharedSet(
                         random.nextInt(100_000),
-                        Optional.of(new LockNote.MoveTo(random.nextLong(1L << 52), "eu-" + random.nextInt(99)))
+                        Optional.of(new ClusterLockReport.MoveRequest(random.nextLong(1L << 52), "eu-" + random.nextInt(99)))
                                 .filter(_ -> random.nextBoolean())))
                 .limit(500);
 
-        Stream.concat(inside, Stream.of(new LockNote.None(), new LockNote.Outside()))
+        Stream.concat(inside, Stream.of(new ClusterLockReport.NoLock(), new ClusterLockReport.OnOtherNodes()))
                 .forEach(note -> {
                     assertThat(note.text()).doesNotContain(" ", "=");
-                    assertThat(LockNote.parse(note.text())).isEqualTo(note);
+                    assertThat(ClusterLockReport.parse(note.text())).isEqualTo(note);
                 });
     }
 
     @Test
     void anyOtherTextSaysNothing() {
         assertThat(Stream.of("later", "-1", "2,dub", "2,7,", "2,7,a b", "99999999999")
-                        .map(LockNote::parse))
-                .containsOnly(new LockNote.None());
+                        .map(ClusterLockReport::parse))
+                .containsOnly(new ClusterLockReport.NoLock());
     }
 }
