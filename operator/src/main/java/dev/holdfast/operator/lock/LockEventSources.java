@@ -7,7 +7,7 @@ import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
-import dev.holdfast.operator.lock.handover.CordonedMachines;
+import dev.holdfast.operator.lock.handover.CordonedNodeEventSource;
 import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockEventSources {
 
-    final CordonedMachines cordonedNodes;
+    final CordonedNodeEventSource cordonedNodes;
     final ClaimVerifier claimVerifier;
     final EndedPods terminatedPodLeases = new EndedPods();
     private final NodeSetSettings nodeSetSettings;
@@ -66,7 +66,7 @@ final class LockEventSources {
                         .get(lock)
                         .isPresent(),
                 set -> nodeSets().get(set));
-        this.cordonedNodes = new CordonedMachines(client, wallClock, nanoClock, this::locksOnKubernetesNode);
+        this.cordonedNodes = new CordonedNodeEventSource(client, wallClock, nanoClock, this::locksOnKubernetesNode);
         this.nodeSetSettings = nodeSets;
         this.nodeSetSelector = nodeSetSelector;
         this.sharedSets = sharedSets;

@@ -9,7 +9,7 @@ import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.ResourceCounter;
 import dev.holdfast.operator.api.SpecChangeFilter;
-import dev.holdfast.operator.lock.handover.Handover;
+import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -109,7 +109,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
                 new LockResourceApplier(ownNodeSet, patches, extendQuarantine, nodeSets.sidecarImage()),
-                new Handover(client, reads, patches, events, eventSources.cordonedNodes::of, wallClock),
+                new HandoverRequester(client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),
                 new VolumeRefresher(patches, wallClock),
                 new OutageTimers(nanoClock),

@@ -14,7 +14,7 @@ import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
 import dev.holdfast.operator.lock.clusters.SharingRules;
-import dev.holdfast.operator.lock.handover.Handover;
+import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.EndedPods;
@@ -74,7 +74,7 @@ final class LockReconciliation {
             ClaimVerifier claimVerifier,
             EndedPods terminatedPodLeases,
             LockResourceApplier objects,
-            Handover handover,
+            HandoverRequester handover,
             TrafficRouter traffic,
             VolumeRefresher volumeRefresher,
             OutageTimers outageTimers,
@@ -294,7 +294,7 @@ final class LockReconciliation {
         LockHolders holders = succession.pods();
         errors.runRequired("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
-        dependencies.handover.untilNextStep(succession).ifPresent(requeueDelays::add);
+        dependencies.handover.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
         if (across.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);

@@ -205,10 +205,10 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private Optional<EndReason> reasonFromRequest(Pod pod, Turn term) {
-        String cause = HandoverCause.noted(pods.lock(), pod, term.fencingToken())
-                .map(HandoverCause::inHistory)
+        String cause = HandoverCause.recordedCause(pods.lock(), pod, term.fencingToken())
+                .map(HandoverCause::historyMessage)
                 .orElse("on request");
-        return HandoverCause.lastRequest(pods.lock(), pod)
+        return HandoverCause.lastResignRequest(pods.lock(), pod)
                 .filter(request -> request.token() == term.fencingToken())
                 .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
                         ? new EndReason("Suspended", null)

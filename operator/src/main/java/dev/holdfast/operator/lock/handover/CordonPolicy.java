@@ -19,7 +19,7 @@ final class CordonPolicy implements HandoverPolicy {
 
     /** For each pod of the lock, the time at which the last cordon or uncordon of its Kubernetes node has settled. */
     static Stream<Instant> cordonSettleTimes(Succession succession) {
-        return succession.ranked().stream().map(pod -> pod.cordon().settled());
+        return succession.rankedPods().stream().map(pod -> pod.cordon().settledAt());
     }
 
     @Override
@@ -33,6 +33,6 @@ final class CordonPolicy implements HandoverPolicy {
      */
     @Override
     public boolean waitsForBackoff(PodFailure failure) {
-        return failure.isDespiteCordon();
+        return failure.wasReplacedByCordonedPod();
     }
 }

@@ -19,18 +19,18 @@ public enum HandoverCause {
     ROLLOUT("", "has an older revision", "in a rollout"),
     PREFERENCE(" prefer", "has a worse rank in spec.prefer", "to a preferred pod");
 
-    private final String suffix;
-    private final String ofHolder;
-    private final String inHistory;
+    private final String annotationSuffix;
+    private final String eventPhrase;
+    private final String historyMessage;
 
-    HandoverCause(String suffix, String ofHolder, String inHistory) {
-        this.suffix = suffix;
-        this.ofHolder = ofHolder;
-        this.inHistory = inHistory;
+    HandoverCause(String annotationSuffix, String eventPhrase, String historyMessage) {
+        this.annotationSuffix = annotationSuffix;
+        this.eventPhrase = eventPhrase;
+        this.historyMessage = historyMessage;
     }
 
     /** The last hand-over request in the pod's annotation, whether it came from the operator or from a user. */
-    public static Optional<ResignRequest> lastRequest(String lock, Pod pod) {
+    public static Optional<ResignRequest> lastResignRequest(String lock, Pod pod) {
         return ResignRequest.parse(
                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.resignAnnotation(lock), ""));
     }
@@ -39,25 +39,25 @@ public enum HandoverCause {
      * The cause that the operator recorded when it requested a hand-over of the lease with this token. Empty if it
      * requested none.
      */
-    public static Optional<HandoverCause> noted(String lock, Pod pod, long token) {
+    public static Optional<HandoverCause> recordedCause(String lock, Pod pod, long token) {
         String note = pod.getMetadata().getAnnotations().get(PodContract.rolloutAnnotation(lock));
         return Stream.of(values())
-                .filter(cause -> cause.note(token).equals(note))
+                .filter(cause -> cause.annotationValue(token).equals(note))
                 .findAny();
     }
 
     /** The value of {@link PodContract#rolloutAnnotation} that records this cause for the lease with this token. */
-    String note(long token) {
-        return token + suffix;
+    String annotationValue(long token) {
+        return token + annotationSuffix;
     }
 
     /** The phrase that follows the holder's name in an Event, such as "is not ready". */
-    String ofHolder() {
-        return ofHolder;
+    String eventPhrase() {
+        return eventPhrase;
     }
 
     /** The message that the lock's history shows for a term that ended for this cause. */
-    public String inHistory() {
-        return inHistory;
+    public String historyMessage() {
+        return historyMessage;
     }
 }

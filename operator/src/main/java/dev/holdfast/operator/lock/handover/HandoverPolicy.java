@@ -38,7 +38,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     }
 
     /**
-     * Whether this cause also applies to a holder that has a pending hand-over request, or that has a {@link RankedPod#bond}.
+     * Whether this cause also applies to a holder that has a pending hand-over request, or that has a {@link RankedPod#whyHandoverIsHarmful}.
      * No cause replaces a pending request that the operator made for a cause that is not mandatory.
      */
     default boolean isMandatory() {

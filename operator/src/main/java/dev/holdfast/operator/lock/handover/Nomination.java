@@ -16,15 +16,15 @@ import java.util.regex.Pattern;
  *
  * @param token the fencing token of the lease that was to be handed over
  * @param attempt the number of the attempt, starting at 1
- * @param isAnnounced whether an Event has reported that the attempt failed
+ * @param isFailureReported whether an Event has reported that the attempt failed
  */
-record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
+record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailureReported) {
 
-    private static final Duration LONGEST_PAUSE = Duration.ofDays(1);
-    static final int MOST_COUNTED = 9999;
-    private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
+    private static final Duration MAX_BACKOFF = Duration.ofDays(1);
+    static final int MAX_ATTEMPT_COUNT = 9999;
+    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
 
-    static String annotation(String lock) {
+    static String annotationName(String lock) {
         return "named.holdfast.dev/" + lock;
     }
 
@@ -33,12 +33,12 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
      * a later lease, which shows that it took and kept the lock.
      */
     static Optional<Nomination> of(String lock, Pod pod) {
-        Matcher found = TEXT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation(lock), ""));
+        Matcher found = ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), ""));
         if (!found.matches()) {
             return Optional.empty();
         }
         long token = Long.parseLong(found.group(1));
-        return HandoverCause.lastRequest(lock, pod)
+        return HandoverCause.lastResignRequest(lock, pod)
                         .filter(request -> request.token() > token)
                         .isPresent()
                 ? Optional.empty()
@@ -54,35 +54,35 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
      * the operator may have failed to write the first one.
      */
     static Nomination next(Optional<Nomination> last, long token, Instant now) {
-        int attempt = last.map(it -> it.token == token ? it.attempt : Math.min(it.attempt + 1, MOST_COUNTED))
+        int attempt = last.map(it -> it.token == token ? it.attempt : Math.min(it.attempt + 1, MAX_ATTEMPT_COUNT))
                 .orElse(1);
         return new Nomination(token, attempt, now, false);
     }
 
-    Nomination announced() {
-        return new Nomination(token, attempt, at, true);
+    Nomination withFailureReported() {
+        return new Nomination(token, attempt, nominatedAt, true);
     }
 
     /** When the backoff ends, so that the pod may be named as successor again. */
-    Instant again() {
-        return at.plus(pause(attempt));
+    Instant backoffEnd() {
+        return nominatedAt.plus(backoff(attempt));
     }
 
-    /** The backoff after this attempt. It doubles with each attempt, up to {@link #LONGEST_PAUSE}. */
-    static Duration pause(int attempt) {
-        Duration pause = Succession.SETTLING.multipliedBy(1L << Math.min(attempt - 1, 16));
-        return pause.compareTo(LONGEST_PAUSE) < 0 ? pause : LONGEST_PAUSE;
+    /** The backoff after this attempt. It doubles with each attempt, up to {@link #MAX_BACKOFF}. */
+    static Duration backoff(int attempt) {
+        Duration backoff = Succession.STABILIZATION_PERIOD.multipliedBy(1L << Math.min(attempt - 1, 16));
+        return backoff.compareTo(MAX_BACKOFF) < 0 ? backoff : MAX_BACKOFF;
     }
 
     /** The message that reports this attempt as failed, for an Event or a condition. */
-    String failure(String pod) {
-        return pod + " was named as successor at " + at + " (attempt " + attempt
+    String failureMessage(String pod) {
+        return pod + " was named as successor at " + nominatedAt + " (attempt " + attempt
                 + "), but did not acquire the lock or lost it soon; the operator does not name it again before "
-                + again() + "; read the log of its sidecar, or delete the pod";
+                + backoffEnd() + "; read the log of its sidecar, or delete the pod";
     }
 
     /** Serializes this nomination as the value of the pod's annotation. */
-    String text() {
-        return token + " " + attempt + ' ' + at.getEpochSecond() + (isAnnounced ? " failed" : "");
+    String annotationValue() {
+        return token + " " + attempt + ' ' + nominatedAt.getEpochSecond() + (isFailureReported ? " failed" : "");
     }
 }

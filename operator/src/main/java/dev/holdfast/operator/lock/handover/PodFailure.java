@@ -15,18 +15,18 @@ import java.util.regex.Pattern;
  *
  * @param token the fencing token of the lease that was to be handed over
  * @param count the number of failures, starting at 1
- * @param isDespiteCordon whether the pod that was named instead was on a cordoned Kubernetes node
+ * @param wasReplacedByCordonedPod whether the pod that was named instead was on a cordoned Kubernetes node
  */
-record PodFailure(long token, int count, Instant at, boolean isDespiteCordon) {
+record PodFailure(long token, int count, Instant failedAt, boolean wasReplacedByCordonedPod) {
 
-    private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( cordon)?");
+    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( cordon)?");
 
-    static String annotation(String lock) {
+    static String annotationName(String lock) {
         return "failed.holdfast.dev/" + lock;
     }
 
     static Optional<PodFailure> of(String lock, Pod pod) {
-        return Optional.of(TEXT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation(lock), "")))
+        return Optional.of(ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), "")))
                 .filter(Matcher::matches)
                 .map(found -> new PodFailure(
                         Long.parseLong(found.group(1)),
@@ -39,19 +39,19 @@ record PodFailure(long token, int count, Instant at, boolean isDespiteCordon) {
      * Creates the record of a new failure. The count grows only once per lease, because the operator may have to repeat
      * its request.
      */
-    static PodFailure next(Optional<PodFailure> last, long token, Instant now, boolean isDespiteCordon) {
-        int count = last.map(it -> it.token == token ? it.count : Math.min(it.count + 1, Nomination.MOST_COUNTED))
+    static PodFailure next(Optional<PodFailure> last, long token, Instant now, boolean wasReplacedByCordonedPod) {
+        int count = last.map(it -> it.token == token ? it.count : Math.min(it.count + 1, Nomination.MAX_ATTEMPT_COUNT))
                 .orElse(1);
-        return new PodFailure(token, count, now, isDespiteCordon);
+        return new PodFailure(token, count, now, wasReplacedByCordonedPod);
     }
 
     /** When the backoff ends, so that the pod may be named as successor again. */
-    Instant again() {
-        return at.plus(Nomination.pause(count));
+    Instant backoffEnd() {
+        return failedAt.plus(Nomination.backoff(count));
     }
 
     /** Serializes this failure as the value of the pod's annotation. */
-    String text() {
-        return token + " " + count + ' ' + at.getEpochSecond() + (isDespiteCordon ? " cordon" : "");
+    String annotationValue() {
+        return token + " " + count + ' ' + failedAt.getEpochSecond() + (wasReplacedByCordonedPod ? " cordon" : "");
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.lock.handover;
 
-import static dev.holdfast.operator.lock.handover.Succession.SETTLING;
+import static dev.holdfast.operator.lock.handover.Succession.STABILIZATION_PERIOD;
 
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import java.time.Instant;
@@ -15,7 +15,7 @@ final class PreferencePolicy implements HandoverPolicy {
     /** An outdated or cordoned pod is never better, because a rollout or a drain would move the lock away from it again. */
     @Override
     public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
-        return pod.rank() < holder.rank() && !pod.isOutdated() && !pod.isCordoned();
+        return pod.preferenceRank() < holder.preferenceRank() && !pod.isOutdated() && !pod.isCordoned();
     }
 
     /** Waits until cordons have settled, and until the pod's readiness and the holder's term have both been stable. */
@@ -24,12 +24,12 @@ final class PreferencePolicy implements HandoverPolicy {
         return Stream.concat(
                 CordonPolicy.cordonSettleTimes(succession),
                 Stream.of(
-                        pod.readySince().plus(SETTLING),
-                        succession.heldSince(hold).plus(SETTLING)));
+                        pod.readySince().plus(STABILIZATION_PERIOD),
+                        succession.heldSince(hold).plus(STABILIZATION_PERIOD)));
     }
 
     @Override
     public boolean needsRevisions(Succession succession, RankedPod holder) {
-        return succession.ranked().stream().anyMatch(pod -> pod.rank() < holder.rank());
+        return succession.rankedPods().stream().anyMatch(pod -> pod.preferenceRank() < holder.preferenceRank());
     }
 }

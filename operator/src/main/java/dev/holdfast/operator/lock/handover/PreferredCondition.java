@@ -1,7 +1,7 @@
 package dev.holdfast.operator.lock.handover;
 
 import static dev.holdfast.operator.lock.handover.HandoverCause.PREFERENCE;
-import static dev.holdfast.operator.lock.handover.Succession.SETTLING;
+import static dev.holdfast.operator.lock.handover.Succession.STABILIZATION_PERIOD;
 import static java.util.stream.Collectors.joining;
 
 import dev.holdfast.contract.ResignRequest;
@@ -19,21 +19,21 @@ import java.util.TreeMap;
  * The condition {@code Preferred} of a lock with {@code spec.prefer}: whether the best pod holds the lock, and if not,
  * why. Its messages count whole minutes, so that the status rarely changes.
  *
- * @param changes the next time at which the message changes even if no pod does
+ * @param nextChangeAt the next time at which the message changes even if no pod does
  */
-public record PreferredCondition(String reason, String message, Optional<Instant> changes) {
+public record PreferredCondition(String reason, String message, Optional<Instant> nextChangeAt) {
 
     private static final String TYPE = "Preferred";
-    private static final String BEST = "BestPodHolds";
-    private static final String NO_HOLDER = "NoHolder";
-    private static final String NOT_READY = "BetterPodNotReady";
-    static final String NOT_ACQUIRED = "BetterPodDidNotAcquire";
+    private static final String REASON_BEST_POD_HOLDS = "BestPodHolds";
+    private static final String REASON_NO_HOLDER = "NoHolder";
+    private static final String REASON_BETTER_POD_NOT_READY = "BetterPodNotReady";
+    static final String REASON_BETTER_POD_DID_NOT_ACQUIRE = "BetterPodDidNotAcquire";
 
     /**
      * Limits the label list in a message. The operator's cache truncates long messages, so a longer one would always
      * look changed and the status would be written again and again.
      */
-    private static final int LONGEST_LABELS = 1000;
+    private static final int MAX_LABELS_TEXT_CHARS = 1000;
 
     private PreferredCondition(String reason, String message) {
         this(reason, message, Optional.empty());
@@ -47,66 +47,66 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         List<Hold> holds = succession.pods().holds();
         return Optional.of(
                 holds.isEmpty()
-                        ? new PreferredCondition(NO_HOLDER, "no pod of this cluster holds the lock")
+                        ? new PreferredCondition(REASON_NO_HOLDER, "no pod of this cluster holds the lock")
                         : of(succession, holds.getFirst()));
     }
 
     private static PreferredCondition of(Succession succession, Hold hold) {
         RankedPod holder = succession.holder(hold);
         List<Map<String, String>> prefer = succession.spec().preferred();
-        if (succession.ranked().stream().allMatch(pod -> pod.rank() == prefer.size())) {
-            return new PreferredCondition("NoPodHasLabel", missing(prefer));
+        if (succession.rankedPods().stream().allMatch(pod -> pod.preferenceRank() == prefer.size())) {
+            return new PreferredCondition("NoPodHasLabel", missingLabelsMessage(prefer));
         }
-        Optional<String> successor = succession.transfers().stream()
-                .map(transfer -> transfer.successor().name())
+        Optional<String> successor = succession.dueHandovers().stream()
+                .map(plannedHandover -> plannedHandover.successor().name())
                 .findFirst()
-                .or(() -> succession.request(hold).map(ResignRequest::successor));
-        List<RankedPod> better = succession.ranked().stream()
-                .filter(pod -> pod.rank() < holder.rank())
+                .or(() -> succession.pendingRequest(hold).map(ResignRequest::successor));
+        List<RankedPod> better = succession.rankedPods().stream()
+                .filter(pod -> pod.preferenceRank() < holder.preferenceRank())
                 .toList();
         if (better.isEmpty()) {
             String holds = holder.name() + " holds the lock and has "
-                    + labels(prefer.subList(holder.rank(), holder.rank() + 1));
+                    + formatLabels(prefer.subList(holder.preferenceRank(), holder.preferenceRank() + 1));
             return new PreferredCondition(
-                    BEST, holder.rank() == 0 ? holds : holds + "; " + missing(prefer.subList(0, holder.rank())));
+                    REASON_BEST_POD_HOLDS, holder.preferenceRank() == 0 ? holds : holds + "; " + missingLabelsMessage(prefer.subList(0, holder.preferenceRank())));
         }
         if (better.stream().anyMatch(pod -> successor.equals(Optional.of(pod.name())))) {
             return new PreferredCondition(
                     "MovingToBetterPod", holder.name() + " was asked to hand over to " + successor.orElseThrow());
         }
         return succession
-                .candidates(hold, PREFERENCE)
+                .successorCandidates(hold, PREFERENCE)
                 .filter(_ -> !succession.spec().suspends())
-                .min(Comparator.comparing(pod -> succession.due(hold, pod, PREFERENCE)))
-                .map(pod -> waiting(succession, hold, pod))
-                .orElseGet(() -> notReady(succession, better.getFirst()));
+                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(hold, pod, PREFERENCE)))
+                .map(pod -> explainDelayedHandover(succession, hold, pod))
+                .orElseGet(() -> explainIneligiblePod(succession, better.getFirst()));
     }
 
-    private static PreferredCondition notReady(Succession succession, RankedPod pod) {
+    private static PreferredCondition explainIneligiblePod(Succession succession, RankedPod pod) {
         String why;
         if (succession.spec().suspends()) {
             why = "the lock has spec.suspend";
         } else if (pod.isCordoned()) {
             why = "its Kubernetes node " + pod.pod().getSpec().getNodeName() + " is cordoned";
         } else {
-            why = pod.obstacle(succession.pods()).orElse("it has an older revision");
+            why = pod.whyCannotTakeOver(succession.pods()).orElse("it has an older revision");
         }
-        return new PreferredCondition(NOT_READY, pod.name() + " is better, but " + why);
+        return new PreferredCondition(REASON_BETTER_POD_NOT_READY, pod.name() + " is better, but " + why);
     }
 
     /** Explains why the lock has not yet moved to a better pod that is able to take over. */
-    private static PreferredCondition waiting(Succession succession, Hold hold, RankedPod pod) {
+    private static PreferredCondition explainDelayedHandover(Succession succession, Hold hold, RankedPod pod) {
         RankedPod holder = succession.holder(hold);
-        Optional<String> bond = holder.bond();
+        Optional<String> bond = holder.whyHandoverIsHarmful();
         if (bond.isPresent()) {
             return new PreferredCondition(
                     "HolderCannotMove",
                     pod.name() + " is better, but " + holder.name() + " keeps the lock: " + bond.get());
         }
-        Optional<Instant> again = succession.backOff(pod, PREFERENCE).filter(succession.now()::isBefore);
+        Optional<Instant> again = succession.backoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
         if (again.isPresent()) {
             return new PreferredCondition(
-                    NOT_READY,
+                    REASON_BETTER_POD_NOT_READY,
                     pod.name() + " is better, but it has failed lately; the operator does not name it again before "
                             + again.get(),
                     again);
@@ -114,55 +114,55 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         Instant ready = pod.readySince();
         // If the pod has restarted since its failed attempt, report that it is settling, unless its backoff ends later.
         Optional<Nomination> failure = succession
-                .failure(hold, pod)
-                .filter(named -> !ready.isAfter(named.at()) || named.again().isAfter(ready.plus(SETTLING)))
-                .filter(named -> named.again().isAfter(succession.now()));
+                .failedNomination(hold, pod)
+                .filter(named -> !ready.isAfter(named.nominatedAt()) || named.backoffEnd().isAfter(ready.plus(STABILIZATION_PERIOD)))
+                .filter(named -> named.backoffEnd().isAfter(succession.now()));
         if (failure.isPresent()) {
             return new PreferredCondition(
-                    NOT_ACQUIRED,
-                    failure.get().failure(pod.name()),
-                    Optional.of(failure.get().again()));
+                    REASON_BETTER_POD_DID_NOT_ACQUIRE,
+                    failure.get().failureMessage(pod.name()),
+                    Optional.of(failure.get().backoffEnd()));
         }
         Instant held = succession.heldSince(hold);
         Instant since = held.isAfter(ready) ? held : ready;
         long minutes = Math.max(0, Duration.between(since, succession.now()).toMinutes());
-        if (minutes >= SETTLING.toMinutes()) {
+        if (minutes >= STABILIZATION_PERIOD.toMinutes()) {
             return new PreferredCondition(
                     "MovingToBetterPod", pod.name() + " is better, and " + holder.name() + " is giving up the lock");
         }
         String what = held.isAfter(ready) ? "but " + holder.name() + " has held the lock" : "ready";
         return new PreferredCondition(
                 "BetterPodSettling",
-                pod.name() + " is better, " + what + " for " + minutes + " of " + SETTLING.toMinutes() + " minutes",
+                pod.name() + " is better, " + what + " for " + minutes + " of " + STABILIZATION_PERIOD.toMinutes() + " minutes",
                 Optional.of(since.plus(Duration.ofMinutes(minutes + 1))));
     }
 
-    private static String missing(List<Map<String, String>> entries) {
+    private static String missingLabelsMessage(List<Map<String, String>> entries) {
         boolean isTopology = entries.stream()
                 .flatMap(entry -> entry.keySet().stream())
                 .anyMatch(key -> key.startsWith("topology.kubernetes.io/"));
-        return "no pod has " + labels(entries)
+        return "no pod has " + formatLabels(entries)
                 + "; prefer reads the labels of pods, not of Kubernetes nodes, so set them in the pod template"
                 + (isTopology
                         ? "; pods get the zone and region of their Kubernetes node only from Kubernetes 1.35 on"
                         : "");
     }
 
-    private static String labels(List<Map<String, String>> entries) {
+    private static String formatLabels(List<Map<String, String>> entries) {
         String text = entries.stream()
                 .map(entry -> new TreeMap<>(entry)
                         .entrySet().stream()
                                 .map(label -> label.getKey() + '=' + label.getValue())
                                 .collect(joining(",")))
                 .collect(joining(" or "));
-        return text.length() > LONGEST_LABELS ? text.substring(0, LONGEST_LABELS) + "..." : text;
+        return text.length() > MAX_LABELS_TEXT_CHARS ? text.substring(0, MAX_LABELS_TEXT_CHARS) + "..." : text;
     }
 
     public void addTo(Conditions conditions) {
-        if (reason.equals(NO_HOLDER)) {
+        if (reason.equals(REASON_NO_HOLDER)) {
             conditions.setUnknown(TYPE, reason, message);
         } else {
-            conditions.set(TYPE, reason.equals(BEST), reason, message);
+            conditions.set(TYPE, reason.equals(REASON_BEST_POD_HOLDS), reason, message);
         }
     }
 }

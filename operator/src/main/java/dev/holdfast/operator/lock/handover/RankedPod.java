@@ -16,39 +16,39 @@ import java.util.stream.Stream;
 /**
  * A pod of a lock, with the attributes that decide whether it should hold the lock.
  *
- * @param workload see {@link Revisions#workload}
- * @param rank its rank according to the lock's {@code spec.prefer}; 0 is the best
+ * @param workloadUid see {@link Revisions#workloadUid}
+ * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
  * @param wouldYield whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
-record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank, boolean wouldYield) {
+record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloadUid, int preferenceRank, boolean wouldYield) {
 
     /**
      * Orders the pods that can work, the best first. All causes share this order, and the lock moves to a worse pod
      * only after a failure, so hand-overs cannot form a cycle.
      */
-    static final Comparator<RankedPod> ORDER = Comparator.comparing(RankedPod::isCordoned)
+    static final Comparator<RankedPod> BEST_FIRST = Comparator.comparing(RankedPod::isCordoned)
             .thenComparing(RankedPod::isOutdated)
-            .thenComparingInt(RankedPod::rank)
+            .thenComparingInt(RankedPod::preferenceRank)
             .thenComparing(RankedPod::name);
 
     String name() {
         return pod.getMetadata().getName();
     }
 
-    boolean has(Hold hold) {
+    boolean isHolderOf(Hold hold) {
         return name().equals(hold.pod().getMetadata().getName());
     }
 
     boolean isCordoned() {
-        return cordon.isSet();
+        return cordon.isCordoned();
     }
 
     /** Why this pod cannot take the lock and work now, as the end of a sentence. Empty if it can. */
-    Optional<String> obstacle(LockHolders pods) {
+    Optional<String> whyCannotTakeOver(LockHolders pods) {
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
         }
-        return defect(pods.lock())
+        return whyCannotWork(pods.lock())
                 .or(() -> pods.isCampaigning(pod)
                         ? Optional.empty()
                         : Optional.of("its sidecar does not campaign; see the pod's condition "
@@ -57,10 +57,10 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
 
     /**
      * Why this pod would do no work even if it acquired the lock, as the end of a sentence. These reasons are a subset
-     * of those of {@link #obstacle}.
+     * of those of {@link #whyCannotTakeOver}.
      */
-    Optional<String> defect(String lock) {
-        if (!waitsToStart() && containersReady().isEmpty()) {
+    Optional<String> whyCannotWork(String lock) {
+        if (!startsWhenHeld() && containersReady().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
         if (LockHolders.isOnLostKubernetesNode(pod)) {
@@ -70,7 +70,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
             return Optional.of("all its workers have ended or are silent");
         }
         // With WhenHeld, the containers may be down only because the pod lacks the lock.
-        if (!waitsToStart() && LockHolders.message(lock, pod).has(Flag.FAILING)) {
+        if (!startsWhenHeld() && LockHolders.message(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
         return wouldYield ? Optional.of("its application has never asked for the lock") : Optional.empty();
@@ -82,7 +82,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
      */
     Optional<Instant> unreadySince() {
         return condition("ContainersReady", "False")
-                .map(unready -> timeOrCreation(Optional.ofNullable(unready.getLastTransitionTime())));
+                .map(unready -> parseTimeOrCreationTime(Optional.ofNullable(unready.getLastTransitionTime())));
     }
 
     /** Whether a container that has been restarted before is down again. */
@@ -97,7 +97,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
      * Whether the pod's program starts only when it gets the lock, so that its readiness as a standby is meaningless.
      */
     boolean runsOnlyAsHolder(String lock) {
-        return waitsToStart() || LockHolders.isSupervised(lock, pod);
+        return startsWhenHeld() || LockHolders.isSupervised(lock, pod);
     }
 
     /**
@@ -106,17 +106,17 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
      * cannot be ready before the pod holds the lock, so the start time of the sidecar is used.
      */
     Instant readySince() {
-        Optional<String> time = waitsToStart()
+        Optional<String> time = startsWhenHeld()
                 ? LockHolders.sidecarStart(pod).map(Instant::toString)
                 : containersReady().map(PodCondition::getLastTransitionTime);
-        return timeOrCreation(time);
+        return parseTimeOrCreationTime(time);
     }
 
     /**
      * Parses a timestamp from the pod's status. Falls back on the pod's creation time, because such timestamps are
      * optional.
      */
-    Instant timeOrCreation(Optional<String> time) {
+    Instant parseTimeOrCreationTime(Optional<String> time) {
         return time.or(() -> Optional.ofNullable(pod.getMetadata().getCreationTimestamp()))
                 .map(Instant::parse)
                 .orElse(Instant.EPOCH);
@@ -124,15 +124,15 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
 
     /**
      * Why it would be harmful to take the lock from this pod while it keeps running, as the end of a sentence. Empty if
-     * a hand-over is harmless. A rollout requests one regardless; see {@link IgnoredHandovers}.
+     * a hand-over is harmless. A rollout requests one regardless; see {@link RolloutHolderEvictor}.
      */
-    Optional<String> bond() {
+    Optional<String> whyHandoverIsHarmful() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));
-        if (waitsToStart() && !stops) {
+        if (startsWhenHeld() && !stops) {
             return Optional.of("its containers would run on without the lock; set holdfast.dev/on-lost: Stop beside"
                     + " holdfast.dev/start: WhenHeld, or delete the pod");
         }
-        boolean isOfJob = Revisions.controller(pod)
+        boolean isOfJob = Revisions.controllerReference(pod)
                 .filter(owner -> "batch/v1".equals(owner.getApiVersion()))
                 .isPresent();
         return stops && isOfJob
@@ -140,7 +140,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
                 : Optional.empty();
     }
 
-    boolean waitsToStart() {
+    boolean startsWhenHeld() {
         return Start.WhenHeld.name().equals(annotation(PodContract.START_ANNOTATION));
     }
 

@@ -23,7 +23,7 @@ record RecentTerms(List<Turn> history, Instant now) {
      * How long after a term the kubelet may still report a readiness probe that passed only because the pod held the
      * lock.
      */
-    private static final Duration PROBE_DELAY = Duration.ofSeconds(15);
+    private static final Duration READINESS_REPORT_LAG = Duration.ofSeconds(15);
 
     static List<Turn> historyOf(DistributedLock lock) {
         return Optional.ofNullable(lock.getStatus())
@@ -32,10 +32,10 @@ record RecentTerms(List<Turn> history, Instant now) {
     }
 
     /** When the holder's current term started. Empty until the lock's status shows the term. */
-    Optional<Instant> start(Hold hold) {
+    Optional<Instant> termStart(Hold hold) {
         return termsOf(hold.pod().getMetadata().getName())
                 .filter(term -> term.fencingToken() == hold.token())
-                .map(term -> time(term.since()))
+                .map(term -> parseTimeOrNow(term.since()))
                 .findAny();
     }
 
@@ -43,13 +43,13 @@ record RecentTerms(List<Turn> history, Instant now) {
      * When a ready standby's last term ended, if the pod turned ready while it held the lock. Empty if it turned ready
      * without the lock, which shows that its readiness probe does not depend on the lock.
      */
-    Optional<Instant> endIfReadyAsHolder(RankedPod pod) {
+    Optional<Instant> lastTermEndIfReadyAsHolder(RankedPod pod) {
         Instant ready = pod.readySince();
         boolean turnedReadyAsHolder = termsOf(pod.name())
-                .anyMatch(term -> !ready.isBefore(time(term.since()))
-                        && !ready.isAfter(time(term.until()).plus(PROBE_DELAY)));
+                .anyMatch(term -> !ready.isBefore(parseTimeOrNow(term.since()))
+                        && !ready.isAfter(parseTimeOrNow(term.until()).plus(READINESS_REPORT_LAG)));
         return turnedReadyAsHolder
-                ? termsOf(pod.name()).map(term -> time(term.until())).max(Comparator.naturalOrder())
+                ? termsOf(pod.name()).map(term -> parseTimeOrNow(term.until())).max(Comparator.naturalOrder())
                 : Optional.empty();
     }
 
@@ -58,7 +58,7 @@ record RecentTerms(List<Turn> history, Instant now) {
     }
 
     /** Parses a timestamp. Returns the current time if it is absent or malformed. */
-    private Instant time(@Nullable String text) {
+    private Instant parseTimeOrNow(@Nullable String text) {
         try {
             return text == null ? now : Instant.parse(text);
         } catch (DateTimeException _) {

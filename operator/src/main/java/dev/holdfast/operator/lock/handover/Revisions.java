@@ -29,30 +29,30 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
      */
     static final Revisions UNREADABLE = new Revisions(Map.of(), false);
 
-    private static final String REVISION = "deployment.kubernetes.io/revision";
-    private static final String REVISION_HASH = "controller-revision-hash";
+    private static final String REVISION_ANNOTATION = "deployment.kubernetes.io/revision";
+    private static final String REVISION_HASH_LABEL = "controller-revision-hash";
 
     /**
      * The revision of the template from which a pod was created.
      *
-     * @param workload the uid of its Deployment or StatefulSet
-     * @param number greater for a newer template
+     * @param workloadUid the uid of its Deployment or StatefulSet
+     * @param revisionNumber greater for a newer template
      */
-    record PodRevision(String workload, long number) {}
+    record PodRevision(String workloadUid, long revisionNumber) {}
 
     /**
      * Determines the pods' revisions from their owners. Reads the owners from the API server each time, so that the
      * operator need not watch all workloads. Makes no request if all pods have the same template.
      */
     static Revisions read(KubernetesClient client, List<Pod> pods) {
-        if (pods.stream().map(Revisions::template).distinct().count() < 2) {
+        if (pods.stream().map(Revisions::templateKey).distinct().count() < 2) {
             return NONE;
         }
         Map<OwnerReference, Optional<HasMetadata>> owners = new HashMap<>();
         Map<String, PodRevision> byPod = new HashMap<>();
         for (Pod pod : pods) {
-            controller(pod)
-                    .flatMap(reference -> owners.computeIfAbsent(reference, _ -> find(client, reference, pod)))
+            controllerReference(pod)
+                    .flatMap(reference -> owners.computeIfAbsent(reference, _ -> readOwner(client, reference, pod)))
                     .flatMap(owner -> revision(pod, owner))
                     .ifPresent(revision -> byPod.put(pod.getMetadata().getName(), revision));
         }
@@ -66,19 +66,19 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
             return !areKnown;
         }
         return byPod.values().stream()
-                .anyMatch(other -> other.workload.equals(own.workload) && other.number > own.number);
+                .anyMatch(other -> other.workloadUid.equals(own.workloadUid) && other.revisionNumber > own.revisionNumber);
     }
 
     /** The uid of the pod's Deployment or StatefulSet, or an empty string if the pod has no known revision. */
-    String workload(String pod) {
+    String workloadUid(String pod) {
         PodRevision own = byPod.get(pod);
-        return own == null ? "" : own.workload;
+        return own == null ? "" : own.workloadUid;
     }
 
-    private static Optional<HasMetadata> find(KubernetesClient client, OwnerReference reference, Pod pod) {
+    private static Optional<HasMetadata> readOwner(KubernetesClient client, OwnerReference reference, Pod pod) {
         return switch (reference.getKind()) {
-            case "ReplicaSet" -> find(client, ReplicaSet.class, reference, pod);
-            case "StatefulSet" -> find(client, StatefulSet.class, reference, pod);
+            case "ReplicaSet" -> readOwner(client, ReplicaSet.class, reference, pod);
+            case "StatefulSet" -> readOwner(client, StatefulSet.class, reference, pod);
             default -> Optional.empty();
         };
     }
@@ -87,7 +87,7 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
      * Reads the pod's owner. Checks its uid, because the owner may have been replaced by another object of the same
      * name.
      */
-    private static Optional<HasMetadata> find(
+    private static Optional<HasMetadata> readOwner(
             KubernetesClient client, Class<? extends HasMetadata> type, OwnerReference reference, Pod pod) {
         HasMetadata found = client.resources(type)
                 .inNamespace(pod.getMetadata().getNamespace())
@@ -103,22 +103,22 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
                     && revisionHash(pod).equals(set.getStatus().getUpdateRevision());
             return Optional.of(new PodRevision(set.getMetadata().getUid(), isNewest ? 1 : 0));
         }
-        String number = owner.getMetadata().getAnnotations().getOrDefault(REVISION, "");
-        return controller(owner)
+        String number = owner.getMetadata().getAnnotations().getOrDefault(REVISION_ANNOTATION, "");
+        return controllerReference(owner)
                 .filter(_ -> number.matches("\\d{1,18}"))
                 .map(deployment -> new PodRevision(deployment.getUid(), Long.parseLong(number)));
     }
 
     /** A key for the pod's template. It is equal for all pods of a ReplicaSet, or of one revision of a StatefulSet. */
-    private static List<String> template(Pod pod) {
-        return List.of(controller(pod).map(OwnerReference::getUid).orElse(""), revisionHash(pod));
+    private static List<String> templateKey(Pod pod) {
+        return List.of(controllerReference(pod).map(OwnerReference::getUid).orElse(""), revisionHash(pod));
     }
 
     private static String revisionHash(Pod pod) {
-        return pod.getMetadata().getLabels().getOrDefault(REVISION_HASH, "");
+        return pod.getMetadata().getLabels().getOrDefault(REVISION_HASH_LABEL, "");
     }
 
-    static Optional<OwnerReference> controller(HasMetadata resource) {
+    static Optional<OwnerReference> controllerReference(HasMetadata resource) {
         return resource.getMetadata().getOwnerReferences().stream()
                 .filter(owner -> Boolean.TRUE.equals(owner.getController()))
                 .findAny();

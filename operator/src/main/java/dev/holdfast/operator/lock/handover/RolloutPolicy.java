@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * The rules of {@link HandoverCause#ROLLOUT}: moves a lock from a pod of an old revision to a pod of the newest revision of the
- * same workload. {@link IgnoredHandovers} evicts a holder with {@code WhenHeld} that ignores the request.
+ * same workload. {@link RolloutHolderEvictor} evicts a holder with {@code WhenHeld} that ignores the request.
  */
 final class RolloutPolicy implements HandoverPolicy {
 
@@ -25,7 +25,7 @@ final class RolloutPolicy implements HandoverPolicy {
                 && !shouldWaitForWorker(succession, pod, holder)
                 && holder.isOutdated()
                 && !pod.isOutdated()
-                && pod.workload().equals(holder.workload())
+                && pod.workloadUid().equals(holder.workloadUid())
                 && (holder.isCordoned() || !pod.isCordoned());
     }
 
@@ -59,7 +59,7 @@ final class RolloutPolicy implements HandoverPolicy {
 
     @Override
     public boolean needsRevisions(Succession succession, RankedPod holder) {
-        return succession.ranked().stream().anyMatch(pod -> needsEarlyHandover(succession, pod));
+        return succession.rankedPods().stream().anyMatch(pod -> needsEarlyHandover(succession, pod));
     }
 
     /**
@@ -68,20 +68,20 @@ final class RolloutPolicy implements HandoverPolicy {
      *
      * <p>Requests for other causes do not count, because the pods that carry them keep running, and a StatefulSet's next pod has
      * the same name. Nor do requests from before a term that the pod lost for being unready. Such a pod only waits for its {@link
-     * Succession#backOff}, so that the rollout can finish.
+     * Succession#backoffEnd}, so that the rollout can finish.
      */
     @Override
     public boolean isExcluded(Succession succession, Hold hold, RankedPod pod) {
         String lock = succession.pods().lock();
-        long unreadyTermToken = HandoverCause.lastRequest(lock, pod.pod())
+        long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
-                .filter(token -> HandoverCause.noted(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
+                .filter(token -> HandoverCause.recordedCause(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
                 .orElse(0L);
         return succession.pods().living().stream()
-                .anyMatch(other -> HandoverCause.lastRequest(lock, other)
+                .anyMatch(other -> HandoverCause.lastResignRequest(lock, other)
                         .filter(request -> request.successor().equals(pod.name()) && request.token() != hold.token())
                         .filter(request -> request.token() >= unreadyTermToken)
-                        .filter(request -> HandoverCause.noted(lock, other, request.token())
+                        .filter(request -> HandoverCause.recordedCause(lock, other, request.token())
                                         .orElse(ROLLOUT)
                                 == ROLLOUT)
                         .isPresent());

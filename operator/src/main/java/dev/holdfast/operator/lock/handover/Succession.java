@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  *   <li>If the successor of the operator's pending request has failed, it names another one.
  *   <li>Otherwise it tries the causes that apply to the holder, the most urgent first.
  *   <li>For each cause, it considers the pods that can work and that the policy finds better than the holder, in
- *       {@link RankedPod#ORDER}.
+ *       {@link RankedPod#BEST_FIRST}.
  *   <li>It picks the first of them whose delays and backoffs have passed, that the policy does not exclude, and that is
  *       not already the successor for another slot.
  * </ol>
@@ -44,20 +44,20 @@ import java.util.stream.Stream;
  * can tell when the operator would undo a hand-over. The table {@code clients/kubectl/testdata/succession.json} tests
  * both copies, this one through {@code SuccessionTableTest}.
  *
- * @param ranked the lock's pods that have not terminated, in {@link RankedPod#ORDER}
+ * @param rankedPods the lock's pods that have not terminated, in {@link RankedPod#BEST_FIRST}
  */
 public record Succession(
-        DistributedLockSpec spec, LockHolders pods, RecentTerms terms, List<RankedPod> ranked, Instant now) {
+        DistributedLockSpec spec, LockHolders pods, RecentTerms recentTerms, List<RankedPod> rankedPods, Instant now) {
 
     /**
      * How long a state must last to count as stable. Before a lock moves to a preferred pod, the holder must have held
      * it, and the successor must have been ready, for this long. It is also the initial backoff of a pod that has
      * failed.
      */
-    static final Duration SETTLING = Duration.ofMinutes(5);
+    static final Duration STABILIZATION_PERIOD = Duration.ofMinutes(5);
 
     /** The failure counts of all pods are reset this long after the last backoff of any pod has ended. */
-    private static final Duration FAILURE_EXPIRY = Duration.ofHours(1);
+    private static final Duration FAILURE_RESET_DELAY = Duration.ofHours(1);
 
     /**
      * Ranks the lock's pods and creates the plan.
@@ -68,31 +68,31 @@ public record Succession(
             DistributedLockSpec spec,
             LockHolders pods,
             List<Turn> history,
-            Function<Pod, Cordon> cordons,
+            Function<Pod, CordonState> cordons,
             Supplier<Revisions> revisions,
             Instant now) {
         RecentTerms terms = new RecentTerms(history, now);
-        Succession plain = new Succession(spec, pods, terms, rank(spec, pods, cordons, Revisions.NONE), now);
-        boolean mayMove = plain.holds().stream()
-                .filter(hold -> !isEnding(hold) || plain.underWay(hold).isPresent())
-                .map(plain::holder)
+        Succession withoutRevisions = new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
+        boolean mayMove = withoutRevisions.managedLeases().stream()
+                .filter(hold -> !isHolderTerminating(hold) || withoutRevisions.pendingCause(hold).isPresent())
+                .map(withoutRevisions::holder)
                 .anyMatch(holder -> Stream.of(HandoverCause.values())
-                        .anyMatch(cause -> HandoverPolicy.of(cause).needsRevisions(plain, holder)));
-        return mayMove ? new Succession(spec, pods, terms, rank(spec, pods, cordons, revisions.get()), now) : plain;
+                        .anyMatch(cause -> HandoverPolicy.of(cause).needsRevisions(withoutRevisions, holder)));
+        return mayMove ? new Succession(spec, pods, terms, rankPods(spec, pods, cordons, revisions.get()), now) : withoutRevisions;
     }
 
-    private static List<RankedPod> rank(
-            DistributedLockSpec spec, LockHolders pods, Function<Pod, Cordon> cordons, Revisions revisions) {
+    private static List<RankedPod> rankPods(
+            DistributedLockSpec spec, LockHolders pods, Function<Pod, CordonState> cordons, Revisions revisions) {
         Predicate<Pod> wouldYield = wouldYield(spec, pods);
         return pods.living().stream()
                 .map(pod -> new RankedPod(
                         pod,
                         cordons.apply(pod),
                         revisions.isOutdated(pod.getMetadata().getName()),
-                        revisions.workload(pod.getMetadata().getName()),
+                        revisions.workloadUid(pod.getMetadata().getName()),
                         Preference.rank(spec.preferred(), pod.getMetadata().getLabels()),
                         wouldYield.test(pod)))
-                .sorted(RankedPod.ORDER)
+                .sorted(RankedPod.BEST_FIRST)
                 .toList();
     }
 
@@ -108,26 +108,26 @@ public record Succession(
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
-    List<Transfer> transfers() {
-        List<Transfer> transfers = new ArrayList<>();
-        Map<Integer, String> named = new HashMap<>();
-        pods.holds().forEach(hold -> request(hold).ifPresent(request -> named.put(hold.slot(), request.successor())));
-        for (Hold hold : holds()) {
+    List<PlannedHandover> dueHandovers() {
+        List<PlannedHandover> transfers = new ArrayList<>();
+        Map<Integer, String> successorBySlot = new HashMap<>();
+        pods.holds().forEach(hold -> pendingRequest(hold).ifPresent(request -> successorBySlot.put(hold.slot(), request.successor())));
+        for (Hold hold : managedLeases()) {
             Predicate<RankedPod> isFree =
-                    pod -> pod.name().equals(named.get(hold.slot())) || !named.containsValue(pod.name());
-            redirection(hold, isFree).or(() -> transfer(hold, isFree)).ifPresent(transfer -> {
-                named.put(hold.slot(), transfer.successor().name());
-                transfers.add(transfer);
+                    pod -> pod.name().equals(successorBySlot.get(hold.slot())) || !successorBySlot.containsValue(pod.name());
+            replaceFailedSuccessor(hold, isFree).or(() -> findDueHandover(hold, isFree)).ifPresent(plannedHandover -> {
+                successorBySlot.put(hold.slot(), plannedHandover.successor().name());
+                transfers.add(plannedHandover);
             });
         }
         return transfers;
     }
 
-    private Optional<Transfer> transfer(Hold hold, Predicate<RankedPod> isFree) {
-        return causes(hold)
-                .flatMap(cause -> candidates(hold, cause)
+    private Optional<PlannedHandover> findDueHandover(Hold hold, Predicate<RankedPod> isFree) {
+        return applicableCauses(hold)
+                .flatMap(cause -> successorCandidates(hold, cause)
                         .filter(pod -> isFree.test(pod) && isDue(hold, pod, cause))
-                        .map(pod -> new Transfer(hold, pod, cause, failedHolder(hold, cause))))
+                        .map(pod -> new PlannedHandover(hold, pod, cause, failedHolder(hold, cause))))
                 .findFirst();
     }
 
@@ -143,20 +143,20 @@ public record Succession(
      * validity to expire. A request cannot be withdrawn, so if no other pod qualifies, the new request names the holder
      * itself. The lock is then reserved for no pod, and the sidecars' priorities decide.
      */
-    private Optional<Transfer> redirection(Hold hold, Predicate<RankedPod> isFree) {
-        Optional<RankedPod> failed = request(hold)
-                .filter(request -> Transfer.isFromOperator(pods.lock(), hold.pod(), request))
-                .flatMap(request -> ranked.stream()
+    private Optional<PlannedHandover> replaceFailedSuccessor(Hold hold, Predicate<RankedPod> isFree) {
+        Optional<RankedPod> failed = pendingRequest(hold)
+                .filter(request -> PlannedHandover.isFromOperator(pods.lock(), hold.pod(), request))
+                .flatMap(request -> rankedPods.stream()
                         .filter(pod -> pod.name().equals(request.successor()))
                         .findAny())
-                .filter(pod -> !pod.has(hold) && pod.defect(pods.lock()).isPresent());
-        return underWay(hold).filter(_ -> failed.isPresent()).map(cause -> {
-            RankedPod successor = ranked.stream()
-                    .filter(pod -> isFree.test(pod) && pod.obstacle(pods).isEmpty())
-                    .filter(pod -> backOff(pod, cause).filter(now::isBefore).isEmpty())
+                .filter(pod -> !pod.isHolderOf(hold) && pod.whyCannotWork(pods.lock()).isPresent());
+        return pendingCause(hold).filter(_ -> failed.isPresent()).map(cause -> {
+            RankedPod successor = rankedPods.stream()
+                    .filter(pod -> isFree.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
+                    .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(hold));
-            return new Transfer(hold, successor, cause, failed);
+            return new PlannedHandover(hold, successor, cause, failed);
         });
     }
 
@@ -169,21 +169,21 @@ public record Succession(
     }
 
     /** The pods whose {@link PodFailure} annotation has expired, so that the operator should remove it. */
-    List<Pod> withExpiredFailure() {
+    List<Pod> podsWithExpiredFailure() {
         List<Pod> failed = pods.living().stream()
                 .filter(pod -> PodFailure.of(pods.lock(), pod).isPresent())
                 .toList();
         boolean haveExpired = failed.stream()
                 .flatMap(pod -> PodFailure.of(pods.lock(), pod).stream())
-                .allMatch(failure -> failure.again().plus(FAILURE_EXPIRY).isBefore(now));
+                .allMatch(failure -> failure.backoffEnd().plus(FAILURE_RESET_DELAY).isBefore(now));
         return haveExpired ? failed : List.of();
     }
 
     /** The next time at which a hand-over becomes due even if no pod changes. */
-    Optional<Instant> nextDue() {
-        return movable().stream()
+    Optional<Instant> nextDueTime() {
+        return movableLeases().stream()
                 .flatMap(hold ->
-                        causes(hold).flatMap(cause -> candidates(hold, cause).map(pod -> due(hold, pod, cause))))
+                        applicableCauses(hold).flatMap(cause -> successorCandidates(hold, cause).map(pod -> earliestHandoverTime(hold, pod, cause))))
                 .filter(now::isBefore)
                 .min(Comparator.naturalOrder());
     }
@@ -191,85 +191,85 @@ public record Succession(
     /**
      * The leases that the operator may hand over. There are none unless the lock has mode Leader and is not suspended.
      */
-    private List<Hold> holds() {
+    private List<Hold> managedLeases() {
         return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.holds();
     }
 
-    List<Hold> movable() {
-        return holds().stream().filter(hold -> !isEnding(hold)).toList();
+    List<Hold> movableLeases() {
+        return managedLeases().stream().filter(hold -> !isHolderTerminating(hold)).toList();
     }
 
     /**
      * Whether the holder is being deleted. Such a pod releases the lock by itself when its application has finished.
      */
-    private static boolean isEnding(Hold hold) {
+    private static boolean isHolderTerminating(Hold hold) {
         return hold.pod().getMetadata().getDeletionTimestamp() != null;
     }
 
     /** The causes that may move the lock from this holder, the most urgent first. */
-    private Stream<HandoverCause> causes(Hold hold) {
+    private Stream<HandoverCause> applicableCauses(Hold hold) {
         Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).isMandatory();
-        if (isEnding(hold) || underWay(hold).filter(isMandatory.negate()).isPresent()) {
+        if (isHolderTerminating(hold) || pendingCause(hold).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
-        return request(hold).isPresent() || holder(hold).bond().isPresent() ? all.filter(isMandatory) : all;
+        return pendingRequest(hold).isPresent() || holder(hold).whyHandoverIsHarmful().isPresent() ? all.filter(isMandatory) : all;
     }
 
     /** The pods that can work and that this cause favors over the holder, the best first. */
-    Stream<RankedPod> candidates(Hold hold, HandoverCause cause) {
+    Stream<RankedPod> successorCandidates(Hold hold, HandoverCause cause) {
         RankedPod holder = holder(hold);
         HandoverPolicy policy = HandoverPolicy.of(cause);
-        return ranked.stream()
+        return rankedPods.stream()
                 .filter(pod ->
-                        policy.isBetter(this, pod, holder) && pod.obstacle(pods).isEmpty());
+                        policy.isBetter(this, pod, holder) && pod.whyCannotTakeOver(pods).isEmpty());
     }
 
     private boolean isDue(Hold hold, RankedPod pod, HandoverCause cause) {
-        return !due(hold, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, hold, pod);
+        return !earliestHandoverTime(hold, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, hold, pod);
     }
 
     /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */
-    Instant due(Hold hold, RankedPod pod, HandoverCause cause) {
+    Instant earliestHandoverTime(Hold hold, RankedPod pod, HandoverCause cause) {
         HandoverPolicy policy = HandoverPolicy.of(cause);
         List<Instant> waits = new ArrayList<>(List.of(Instant.EPOCH));
-        backOff(pod, cause).ifPresent(waits::add);
+        backoffEnd(pod, cause).ifPresent(waits::add);
         if (policy.tracksNominations()) {
-            failure(hold, pod).map(Nomination::again).ifPresent(waits::add);
+            failedNomination(hold, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
         }
         policy.delayEnds(this, hold, pod).forEach(waits::add);
         return Collections.max(waits);
     }
 
     /** When the backoff of the pod's {@link PodFailure} ends. Empty if it has none, or if this cause ignores it. */
-    Optional<Instant> backOff(RankedPod pod, HandoverCause cause) {
+    Optional<Instant> backoffEnd(RankedPod pod, HandoverCause cause) {
         return PodFailure.of(pods.lock(), pod.pod())
                 .filter(HandoverPolicy.of(cause)::waitsForBackoff)
-                .map(PodFailure::again);
+                .map(PodFailure::backoffEnd);
     }
 
     /**
      * The pod's last nomination as successor, if it was for an earlier term and the pod did not take and keep the lock.
      */
-    Optional<Nomination> failure(Hold hold, RankedPod pod) {
+    Optional<Nomination> failedNomination(Hold hold, RankedPod pod) {
         return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != hold.token());
     }
 
     /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
-    Optional<ResignRequest> request(Hold hold) {
-        return HandoverCause.lastRequest(pods.lock(), hold.pod()).filter(request -> request.token() == hold.token());
+    Optional<ResignRequest> pendingRequest(Hold hold) {
+        return HandoverCause.lastResignRequest(pods.lock(), hold.pod()).filter(request -> request.token() == hold.token());
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
-    private Optional<HandoverCause> underWay(Hold hold) {
-        return request(hold).flatMap(_ -> HandoverCause.noted(pods.lock(), hold.pod(), hold.token()));
+    private Optional<HandoverCause> pendingCause(Hold hold) {
+        return pendingRequest(hold).flatMap(_ -> HandoverCause.recordedCause(pods.lock(), hold.pod(), hold.token()));
     }
 
     RankedPod holder(Hold hold) {
-        return ranked.stream().filter(pod -> pod.has(hold)).findAny().orElseThrow();
+        return rankedPods.stream().filter(pod -> pod.isHolderOf(hold)).findAny().orElseThrow();
     }
 
     Instant heldSince(Hold hold) {
-        return holder(hold).timeOrCreation(Optional.ofNullable(hold.since()));
+        return holder(hold).parseTimeOrCreationTime(Optional.ofNullable(hold.since()));
     }
 }

@@ -46,14 +46,14 @@ final class UnreadyPolicy implements HandoverPolicy {
         }
         return holder.runsOnlyAsHolder(succession.pods().lock())
                 ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
-                : holder.bond();
+                : holder.whyHandoverIsHarmful();
     }
 
     @Override
     public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
         // If a readiness probe passes only in the holder, a former holder still looks ready for a while after its term.
         Optional<Instant> staleReadinessEnd =
-                succession.terms().endIfReadyAsHolder(pod).map(end -> end.plus(Succession.SETTLING));
+                succession.recentTerms().lastTermEndIfReadyAsHolder(pod).map(end -> end.plus(Succession.STABILIZATION_PERIOD));
         return Stream.of(
                         Optional.of(gracePeriodEnd(succession, hold, pod)),
                         warmUpEnd(succession, hold),
@@ -94,7 +94,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** When the term started. That is earlier than {@link Succession#heldSince} if a restarted sidecar has resumed the lease. */
     private static Instant termStart(Succession succession, Hold hold) {
         Instant reported = succession.heldSince(hold);
-        return succession.terms().start(hold).filter(reported::isAfter).orElse(reported);
+        return succession.recentTerms().termStart(hold).filter(reported::isAfter).orElse(reported);
     }
 
     @Override
@@ -111,20 +111,20 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** Implements {@link Succession#whyUnreadyHolderStays}. */
     static Optional<String> whyHolderStays(Succession succession, Hold hold) {
         RankedPod holder = succession.holder(hold);
-        if (holder.unreadySince().isEmpty() || !succession.movable().contains(hold)) {
+        if (holder.unreadySince().isEmpty() || !succession.movableLeases().contains(hold)) {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
-        if (exemption.isPresent() || succession.request(hold).isPresent()) {
+        if (exemption.isPresent() || succession.pendingRequest(hold).isPresent()) {
             return exemption;
         }
         Optional<RankedPod> next = succession
-                .candidates(hold, UNREADY)
-                .min(Comparator.comparing(pod -> succession.due(hold, pod, UNREADY)));
+                .successorCandidates(hold, UNREADY)
+                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(hold, pod, UNREADY)));
         if (next.isEmpty()) {
             return Optional.of("no other pod is ready to take over");
         }
-        Instant due = succession.due(hold, next.get(), UNREADY);
+        Instant due = succession.earliestHandoverTime(hold, next.get(), UNREADY);
         if (!due.isAfter(succession.now()) || due.equals(gracePeriodEnd(succession, hold, next.get()))) {
             return Optional.empty();
         }

@@ -18,7 +18,7 @@ class FailingSuccessorTest {
                 .add("old", "a")
                 .acquire("old")
                 .add("new", "a", 2);
-        lock.request(lock.plan().transfers().getFirst());
+        lock.request(lock.plan().dueHandovers().getFirst());
         return lock;
     }
 

@@ -44,14 +44,14 @@ class HandoverCallsTest {
 
         try (KubernetesClient client = recording(server.operatorClient())) {
             Clock clock = Clock.systemUTC();
-            Handover handover = new Handover(
+            HandoverRequester handoverRequester = new HandoverRequester(
                     client,
                     new LiveReads(client),
                     new PodPatches(client, clock),
                     new EventRecorder(client, clock),
-                    _ -> Cordon.NONE,
+                    _ -> CordonState.NONE,
                     clock);
-            handover.request(lock, handover.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
+            handoverRequester.request(lock, handoverRequester.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
         }
 
         assertThat(calls)

@@ -52,13 +52,13 @@ class PreferredConditionTest {
         String settling = "False/BetterPodSettling: a is better, ready for 2 of 5 minutes";
         assertThat(said(lock)).isEqualTo(settling);
         assertThat(said(lock.advanceClock(ofSeconds(59)))).isEqualTo(settling);
-        assertThat(PreferredCondition.of(lock.plan()).flatMap(PreferredCondition::changes))
+        assertThat(PreferredCondition.of(lock.plan()).flatMap(PreferredCondition::nextChangeAt))
                 .contains(Instant.parse("2026-01-01T01:03:00Z"));
         assertThat(said(lock.acquire("c"))).endsWith("a is better, but c has held the lock for 0 of 5 minutes");
 
         String moving = "False/MovingToBetterPod: c was asked to hand over to a";
         assertThat(said(lock.advanceClock(ofMinutes(5)))).isEqualTo(moving);
-        lock.request(lock.plan().transfers().getFirst());
+        lock.request(lock.plan().dueHandovers().getFirst());
         assertThat(said(lock)).isEqualTo(moving);
         assertThat(said(lock.acquire("a"))).isEqualTo("True/BestPodHolds: a holds the lock and has zone=a");
     }

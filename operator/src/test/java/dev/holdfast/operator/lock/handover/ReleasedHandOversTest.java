@@ -32,11 +32,11 @@ class ReleasedHandOversTest {
 
     @Test
     void requestToAnUnreadyHolderKeepsItsCauseAndItsAuthor() {
-        ResignRequest request = HandoverCause.lastRequest("web", unreadyHolder).orElseThrow();
+        ResignRequest request = HandoverCause.lastResignRequest("web", unreadyHolder).orElseThrow();
 
         assertThat(request).isEqualTo(new ResignRequest(UNREADY_TOKEN, "web-2"));
-        assertThat(HandoverCause.noted("web", unreadyHolder, UNREADY_TOKEN)).hasValue(HandoverCause.UNREADY);
-        assertThat(Transfer.isFromOperator("web", unreadyHolder, request)).isTrue();
+        assertThat(HandoverCause.recordedCause("web", unreadyHolder, UNREADY_TOKEN)).hasValue(HandoverCause.UNREADY);
+        assertThat(PlannedHandover.isFromOperator("web", unreadyHolder, request)).isTrue();
     }
 
     @Test

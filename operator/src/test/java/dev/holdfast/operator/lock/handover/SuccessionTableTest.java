@@ -60,11 +60,11 @@ class SuccessionTableTest {
 
         // The operator reads revisions only if the lock may have to move.
         Succession plan = lock.cordon("holder", true).plan();
-        assertThat(plan.ranked().stream()
-                        .filter(pod -> pod.obstacle(plan.pods()).isEmpty())
+        assertThat(plan.rankedPods().stream()
+                        .filter(pod -> pod.whyCannotTakeOver(plan.pods()).isEmpty())
                         .map(RankedPod::name))
                 .containsExactlyElementsOf(given.successors());
-        assertThat(plan.holder(plan.pods().holds().getFirst()).bond().isPresent())
+        assertThat(plan.holder(plan.pods().holds().getFirst()).whyHandoverIsHarmful().isPresent())
                 .isEqualTo(given.harmful());
     }
 

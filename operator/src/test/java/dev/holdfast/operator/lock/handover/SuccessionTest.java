@@ -195,7 +195,7 @@ class SuccessionTest {
         lock.add("e", "e").cordoned.addAll(List.of("c", "d"));
         assertThat(lock.dueHandovers()).containsExactly("c>e CORDON");
 
-        lock.request(lock.plan().transfers().getFirst());
+        lock.request(lock.plan().dueHandovers().getFirst());
 
         assertThat(lock.advanceClock(ofHours(1)).dueHandovers()).isEmpty();
         assertThat(lock.add("f", "f").dueHandovers()).containsExactly("d>f CORDON");
@@ -241,25 +241,25 @@ class SuccessionTest {
         for (int seed = 0; seed < 500; seed++) {
             ContestedLock lock = random(new Random(seed), false);
             RankedPod last = lock.plan().holder(lock.plan().pods().holds().getFirst());
-            for (Transfer transfer : lock.run(ofDays(1)).requestedHandovers) {
-                RankedPod next = transfer.successor();
+            for (PlannedHandover plannedHandover : lock.run(ofDays(1)).requestedHandovers) {
+                RankedPod next = plannedHandover.successor();
                 assertThat(level(next)).as("seed %d", seed).isLessThan(level(last));
                 assertThat(next.pod().getStatus().getConditions())
                         .as("seed %d", seed)
                         .anyMatch(it -> it.getType().equals("ContainersReady")
                                 && it.getStatus().equals("True"));
-                assertThat(next.isOutdated() && transfer.cause() != HandoverCause.CORDON)
+                assertThat(next.isOutdated() && plannedHandover.cause() != HandoverCause.CORDON)
                         .as("seed %d", seed)
                         .isFalse();
                 last = next;
             }
             Succession end = lock.plan();
             RankedPod holder = last;
-            assertThat(end.nextDue()).as("seed %d", seed).isEmpty();
-            assertThat(end.ranked())
+            assertThat(end.nextDueTime()).as("seed %d", seed).isEmpty();
+            assertThat(end.rankedPods())
                     .as("seed %d", seed)
-                    .filteredOn(pod -> pod.obstacle(end.pods()).isEmpty() && !pod.isCordoned())
-                    .noneMatch(pod -> holder.isCordoned() || (!pod.isOutdated() && pod.rank() < holder.rank()));
+                    .filteredOn(pod -> pod.whyCannotTakeOver(end.pods()).isEmpty() && !pod.isCordoned())
+                    .noneMatch(pod -> holder.isCordoned() || (!pod.isOutdated() && pod.preferenceRank() < holder.preferenceRank()));
             moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(250);
@@ -279,7 +279,7 @@ class SuccessionTest {
 
     /** The order, written once more. */
     private static int level(RankedPod pod) {
-        return (pod.isCordoned() ? 100 : 0) + (pod.isOutdated() ? 10 : 0) + pod.rank();
+        return (pod.isCordoned() ? 100 : 0) + (pod.isOutdated() ? 10 : 0) + pod.preferenceRank();
     }
 
     private static ContestedLock random(Random random, boolean mayBreak) {

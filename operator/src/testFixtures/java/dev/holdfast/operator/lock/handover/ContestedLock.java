@@ -42,7 +42,7 @@ final class ContestedLock {
     final Set<String> podsThatNeverAcquire = new HashSet<>();
 
     /** The hand-overs so far. */
-    final List<Transfer> requestedHandovers = new ArrayList<>();
+    final List<PlannedHandover> requestedHandovers = new ArrayList<>();
 
     private final DistributedLockSpec spec;
     private final Map<String, Pod> pods = new TreeMap<>();
@@ -178,25 +178,25 @@ final class ContestedLock {
                 now);
     }
 
-    private Cordon cordonOf(String machine) {
-        return new Cordon(cordoned.contains(machine), cordonChanges.getOrDefault(machine, Instant.EPOCH));
+    private CordonState cordonOf(String machine) {
+        return new CordonState(cordoned.contains(machine), cordonChanges.getOrDefault(machine, Instant.EPOCH));
     }
 
     /** Such as {@code c>a PREFERENCE}. */
     List<String> dueHandovers() {
-        return plan().transfers().stream().map(ContestedLock::text).toList();
+        return plan().dueHandovers().stream().map(ContestedLock::text).toList();
     }
 
     List<String> moves() {
         return requestedHandovers.stream().map(ContestedLock::text).toList();
     }
 
-    private static String text(Transfer transfer) {
-        return transfer.hold().pod().getMetadata().getName()
+    private static String text(PlannedHandover plannedHandover) {
+        return plannedHandover.hold().pod().getMetadata().getName()
                 + '>'
-                + transfer.successor().name()
+                + plannedHandover.successor().name()
                 + ' '
-                + transfer.cause();
+                + plannedHandover.cause();
     }
 
     /** The operator looks only when its last plan tells it to, and sidecars carry out its requests at once. */
@@ -205,13 +205,13 @@ final class ContestedLock {
         // A lock that wanders must fail a test, not hang it.
         while (requestedHandovers.size() < 1000) {
             Succession plan = plan();
-            plan.withExpiredFailure()
-                    .forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotation(NAME)));
-            List<Transfer> transfers = plan.transfers();
+            plan.podsWithExpiredFailure()
+                    .forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotationName(NAME)));
+            List<PlannedHandover> transfers = plan.dueHandovers();
             transfers.forEach(this::request);
             transfers.forEach(this::executeHandover);
             if (transfers.isEmpty()) {
-                Optional<Instant> next = plan.nextDue().filter(due -> !due.isAfter(end));
+                Optional<Instant> next = plan.nextDueTime().filter(due -> !due.isAfter(end));
                 now = next.orElse(end);
                 if (next.isEmpty()) {
                     break;
@@ -221,17 +221,17 @@ final class ContestedLock {
         return this;
     }
 
-    /** Writes the annotations, as {@link Handover} does. */
-    void request(Transfer transfer) {
-        requestedHandovers.add(transfer);
-        transfer.patches(NAME, now)
+    /** Writes the annotations, as {@link HandoverRequester} does. */
+    void request(PlannedHandover plannedHandover) {
+        requestedHandovers.add(plannedHandover);
+        plannedHandover.patches(NAME, now)
                 .forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
     }
 
-    private void executeHandover(Transfer transfer) {
-        String successor = transfer.successor().name();
+    private void executeHandover(PlannedHandover plannedHandover) {
+        String successor = plannedHandover.successor().name();
         acquire(
-                podsThatNeverAcquire.contains(successor) ? transfer.hold().pod().getMetadata().getName() : successor,
-                transfer.hold().slot());
+                podsThatNeverAcquire.contains(successor) ? plannedHandover.hold().pod().getMetadata().getName() : successor,
+                plannedHandover.hold().slot());
     }
 }

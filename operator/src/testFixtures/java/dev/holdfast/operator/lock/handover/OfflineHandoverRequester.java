@@ -12,32 +12,32 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 
 /**
- * Exposes the decisions of {@link Handover} without a Kubernetes client, for simulations in other packages. No
+ * Exposes the decisions of {@link HandoverRequester} without a Kubernetes client, for simulations in other packages. No
  * Kubernetes node is cordoned.
  */
 public final class OfflineHandoverRequester {
 
-    private final Handover handover;
+    private final HandoverRequester handoverRequester;
 
     @SuppressWarnings("NullAway") // Only the writes need a client.
     public OfflineHandoverRequester(LiveReads reads, Clock wallClock) {
-        this.handover = new Handover(null, reads, null, null, _ -> Cordon.NONE, wallClock);
+        this.handoverRequester = new HandoverRequester(null, reads, null, null, _ -> CordonState.NONE, wallClock);
     }
 
     public Succession plan(DistributedLock lock, LockHolders pods) {
-        return handover.plan(lock, pods, new ApplyErrors());
+        return handoverRequester.plan(lock, pods, new ApplyErrors());
     }
 
-    /** Like {@link Handover#request}, but passes the annotations to the caller, and records no Event. */
+    /** Like {@link HandoverRequester#request}, but passes the annotations to the caller, and records no Event. */
     public void request(DistributedLock lock, Succession cached, BiConsumer<Pod, Map<String, String>> annotate) {
-        handover.confirm(lock, cached)
-                .ifPresent(confirmed -> confirmed.transfers().stream()
-                        .filter(it -> !confirmed.request(it.hold()).equals(Optional.of(it.request())))
+        handoverRequester.replanWithLiveReads(lock, cached)
+                .ifPresent(confirmed -> confirmed.dueHandovers().stream()
+                        .filter(it -> !confirmed.pendingRequest(it.hold()).equals(Optional.of(it.resignRequest())))
                         .flatMap(it -> it.patches(confirmed.pods().lock(), confirmed.now()).stream())
                         .forEach(patch -> annotate.accept(patch.pod(), patch.annotations())));
     }
 
     public Optional<Duration> untilNextStep(Succession succession) {
-        return handover.untilNextStep(succession);
+        return handoverRequester.requeueDelay(succession);
     }
 }

@@ -62,7 +62,7 @@ final class ProbedPods {
         for (long end = second + time.toSeconds(); second < end; second += PERIOD_SECONDS) {
             if (probe() || !next.isAfter(lock.now())) {
                 Succession plan = lock.run(Duration.ZERO).plan();
-                next = plan.nextDue().orElse(Instant.MAX);
+                next = plan.nextDueTime().orElse(Instant.MAX);
                 onHolders(plan.pods().holds().stream()
                         .map(hold -> plan.holder(hold).name())
                         .toList());

@@ -16,36 +16,36 @@ import java.util.Objects;
  * evicted pod releases the lock when it terminates, so the two pods never work at the same time. Thread-safe for
  * different locks.
  */
-record IgnoredHandovers(KubernetesClient client, EventRecorder events, LeaseExpiryWait waits) {
+record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, LeaseExpiryWait evictionTimers) {
     static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
     /**
      * The minimum wait before an eviction. It leaves time for the request to arrive, for the application's next poll,
      * and for the last granted validity to expire.
      */
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration MIN_EVICTION_DELAY = Duration.ofSeconds(30);
 
     /**
      * Whether the holder should be evicted if it ignores this hand-over. That is ruled out if the successor has
      * restarted its sidecar, as a pod does that could not create its containers. Such a successor must not cause the
      * eviction of one working pod after another.
      */
-    static boolean mayBeIgnored(Succession succession, Transfer transfer) {
-        return transfer.cause() == HandoverCause.ROLLOUT
-                && succession.holder(transfer.hold()).waitsToStart()
-                && !LockHolders.hasRestartedSidecar(transfer.successor().pod());
+    static boolean mayNeedEviction(Succession succession, PlannedHandover plannedHandover) {
+        return plannedHandover.cause() == HandoverCause.ROLLOUT
+                && succession.holder(plannedHandover.hold()).startsWhenHeld()
+                && !LockHolders.hasRestartedSidecar(plannedHandover.successor().pod());
     }
 
     /** Evicts the holder once the timeout has passed. Call it repeatedly while the hand-over request is pending. */
-    void onPending(DistributedLock lock, Hold hold) {
+    void evictIfOverdue(DistributedLock lock, Hold hold) {
         String pod = hold.pod().getMetadata().getName();
         String term = Long.toString(hold.token());
         String key = lock.getMetadata().getUid() + ' ' + term;
-        if (!waits.contains(key)) {
-            waits.remove(key); // Called for its side effect: it discards the idle timers of old terms.
+        if (!evictionTimers.contains(key)) {
+            evictionTimers.remove(key); // Called for its side effect: it discards the idle timers of old terms.
         }
-        Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), TIMEOUT);
-        if (!waits.hasElapsed(key, ofLock.compareTo(TIMEOUT) > 0 ? ofLock : TIMEOUT)) {
+        Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), MIN_EVICTION_DELAY);
+        if (!evictionTimers.hasElapsed(key, ofLock.compareTo(MIN_EVICTION_DELAY) > 0 ? ofLock : MIN_EVICTION_DELAY)) {
             return;
         }
         String why = pod

@@ -27,30 +27,30 @@ import java.util.stream.Stream;
  * Requests hand-overs: away from an unready holder or a cordoned Kubernetes node, to the newest revision, and back to a
  * preferred pod. {@link Succession} makes the decisions, and this class writes the requests to the pods.
  */
-public final class Handover {
+public final class HandoverRequester {
 
     private final KubernetesClient client;
     private final LiveReads reads;
     private final PodPatches patches;
     private final EventRecorder events;
-    private final Function<Pod, Cordon> cordons;
+    private final Function<Pod, CordonState> cordonLookup;
     private final Clock wallClock;
-    private final IgnoredHandovers ignored;
+    private final RolloutHolderEvictor evictor;
 
-    public Handover(
+    public HandoverRequester(
             KubernetesClient client,
             LiveReads reads,
             PodPatches patches,
             EventRecorder events,
-            Function<Pod, Cordon> cordons,
+            Function<Pod, CordonState> cordons,
             Clock wallClock) {
         this.client = client;
         this.reads = reads;
         this.patches = patches;
         this.events = events;
-        this.cordons = cordons;
+        this.cordonLookup = cordons;
         this.wallClock = wallClock;
-        this.ignored = new IgnoredHandovers(
+        this.evictor = new RolloutHolderEvictor(
                 client, events, new LeaseExpiryWait(() -> MILLISECONDS.toNanos(wallClock.millis())));
     }
 
@@ -62,48 +62,48 @@ public final class Handover {
      *     is still written
      */
     public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
-        return plan(lock, pods, cordons, errors);
+        return plan(lock, pods, cordonLookup, errors);
     }
 
     private Succession plan(
-            DistributedLock lock, LockHolders pods, Function<Pod, Cordon> cordonOf, ApplyErrors errors) {
+            DistributedLock lock, LockHolders pods, Function<Pod, CordonState> cordonOf, ApplyErrors errors) {
         return Succession.of(
                 lock.getSpec(),
                 pods,
                 RecentTerms.historyOf(lock),
                 cordonOf,
-                () -> revisions(pods, errors),
+                () -> readRevisions(pods, errors),
                 wallClock.instant());
     }
 
-    private Revisions revisions(LockHolders pods, ApplyErrors errors) {
+    private Revisions readRevisions(LockHolders pods, ApplyErrors errors) {
         return errors.applyRequired("Pod", () -> Revisions.read(client, pods.living()))
                 .orElse(Revisions.UNREADABLE);
     }
 
     /** Requests the hand-overs that are due, after confirming them with uncached reads. Blocks on the API server. */
     public void request(DistributedLock lock, Succession succession) {
-        review(lock, succession);
-        confirm(lock, succession)
-                .ifPresent(confirmed -> confirmed.transfers().forEach(transfer -> request(lock, confirmed, transfer)));
+        updateBackoffAnnotations(lock, succession);
+        replanWithLiveReads(lock, succession)
+                .ifPresent(confirmed -> confirmed.dueHandovers().forEach(plannedHandover -> request(lock, confirmed, plannedHandover)));
     }
 
     /**
      * Plans again with objects read from the API server, because a stale cache must not move a lock. Empty if there is
      * nothing to request.
      */
-    Optional<Succession> confirm(DistributedLock lock, Succession cached) {
-        if (cached.transfers().stream()
-                .allMatch(it -> isRequested(cached, it) && !IgnoredHandovers.mayBeIgnored(cached, it))) {
+    Optional<Succession> replanWithLiveReads(DistributedLock lock, Succession cached) {
+        if (cached.dueHandovers().stream()
+                .allMatch(it -> isRequested(cached, it) && !RolloutHolderEvictor.mayNeedEviction(cached, it))) {
             return Optional.empty();
         }
-        Function<Pod, Cordon> confirmedCordons = pod -> Optional.of(cordons.apply(pod))
-                .filter(cordon -> !cordon.isSet()
+        Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
+                .filter(cordonState -> !cordonState.isCordoned()
                         || reads.node(pod.getSpec().getNodeName())
                                 .filter(node ->
                                         Boolean.TRUE.equals(node.getSpec().getUnschedulable()))
                                 .isPresent())
-                .orElse(Cordon.NONE);
+                .orElse(CordonState.NONE);
         return reads.lock(lock)
                 .map(current -> plan(
                         current, withoutLostStandbys(reads.pods(cached.pods())), confirmedCordons, new ApplyErrors()));
@@ -134,48 +134,48 @@ public final class Handover {
                 pods.renewing());
     }
 
-    private static boolean isRequested(Succession succession, Transfer transfer) {
-        return succession.request(transfer.hold()).equals(Optional.of(transfer.request()));
+    private static boolean isRequested(Succession succession, PlannedHandover plannedHandover) {
+        return succession.pendingRequest(plannedHandover.hold()).equals(Optional.of(plannedHandover.resignRequest()));
     }
 
     /** The delay after which the plan must be recomputed even if no pod changes. */
-    public Optional<Duration> untilNextStep(Succession succession) {
+    public Optional<Duration> requeueDelay(Succession succession) {
         Stream<Instant> proven = succession.pods().holds().stream()
-                .filter(hold -> isOnTrial(succession, hold))
-                .map(hold -> succession.heldSince(hold).plus(Succession.SETTLING));
-        Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::changes);
-        Optional<Instant> eviction = succession.transfers().stream()
-                .filter(transfer -> IgnoredHandovers.mayBeIgnored(succession, transfer))
+                .filter(hold -> isOnProbation(succession, hold))
+                .map(hold -> succession.heldSince(hold).plus(Succession.STABILIZATION_PERIOD));
+        Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
+        Optional<Instant> eviction = succession.dueHandovers().stream()
+                .filter(plannedHandover -> RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover))
                 .findAny()
-                .map(_ -> succession.now().plus(IgnoredHandovers.POLL_INTERVAL));
+                .map(_ -> succession.now().plus(RolloutHolderEvictor.POLL_INTERVAL));
         return Stream.concat(
                         proven,
-                        Stream.of(succession.nextDue(), message, eviction).flatMap(Optional::stream))
+                        Stream.of(succession.nextDueTime(), message, eviction).flatMap(Optional::stream))
                 .filter(succession.now()::isBefore)
                 .min(Comparator.naturalOrder())
                 .map(time -> Duration.between(succession.now(), time));
     }
 
-    private void request(DistributedLock lock, Succession succession, Transfer transfer) {
+    private void request(DistributedLock lock, Succession succession, PlannedHandover plannedHandover) {
         String name = succession.pods().lock();
-        Hold hold = transfer.hold();
-        ResignRequest request = transfer.request();
-        if (isRequested(succession, transfer)) {
-            if (IgnoredHandovers.mayBeIgnored(succession, transfer)) {
-                ignored.onPending(lock, hold);
+        Hold hold = plannedHandover.hold();
+        ResignRequest request = plannedHandover.resignRequest();
+        if (isRequested(succession, plannedHandover)) {
+            if (RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover)) {
+                evictor.evictIfOverdue(lock, hold);
             }
             return;
         }
-        for (Transfer.Patch patch : transfer.patches(name, succession.now())) {
+        for (PlannedHandover.AnnotationPatch patch : plannedHandover.patches(name, succession.now())) {
             if (!patches.annotate(patch.pod(), patch.annotations())) {
                 return;
             }
         }
-        Optional<RankedPod> replaced = transfer.replaced();
+        Optional<RankedPod> replaced = plannedHandover.replacedSuccessor();
         String why = replaced.map(pod -> pod.name() + " was named as successor, but cannot work")
                 .orElse(hold.pod().getMetadata().getName()
                         + ' '
-                        + transfer.cause().ofHolder());
+                        + plannedHandover.cause().eventPhrase());
         events.normal(
                 lock,
                 "HandOverRequested",
@@ -189,32 +189,32 @@ public final class Handover {
      * Maintains the backoff annotations. Removes expired failures and the nomination of a pod that has kept the lock
      * long enough, and records an Event for each nomination that has failed.
      */
-    private void review(DistributedLock lock, Succession succession) {
+    private void updateBackoffAnnotations(DistributedLock lock, Succession succession) {
         LockHolders pods = succession.pods();
         succession
-                .withExpiredFailure()
-                .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotation(pods.lock())));
-        String annotation = Nomination.annotation(pods.lock());
+                .podsWithExpiredFailure()
+                .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lock())));
+        String annotation = Nomination.annotationName(pods.lock());
         for (Hold hold : pods.holds()) {
-            if (isOnTrial(succession, hold)
-                    && !succession.heldSince(hold).plus(Succession.SETTLING).isAfter(succession.now())) {
+            if (isOnProbation(succession, hold)
+                    && !succession.heldSince(hold).plus(Succession.STABILIZATION_PERIOD).isAfter(succession.now())) {
                 patches.removeAnnotation(hold.pod(), annotation);
             }
         }
         if (pods.holds().size() < lock.getSpec().holders()) {
             return; // A named pod may be about to acquire the lock.
         }
-        for (RankedPod pod : succession.ranked()) {
+        for (RankedPod pod : succession.rankedPods()) {
             Nomination.of(pods.lock(), pod.pod())
-                    .filter(named -> !named.isAnnounced() && hasFailed(pod.pod(), named, pods))
+                    .filter(named -> !named.isFailureReported() && hasNominationFailed(pod.pod(), named, pods))
                     .ifPresent(named -> {
                         events.warning(
                                 lock,
-                                PreferredCondition.NOT_ACQUIRED,
+                                PreferredCondition.REASON_BETTER_POD_DID_NOT_ACQUIRE,
                                 Long.toString(named.token()),
-                                named.failure(pod.name()));
+                                named.failureMessage(pod.name()));
                         patches.annotate(
-                                pod.pod(), annotation, named.announced().text());
+                                pod.pod(), annotation, named.withFailureReported().annotationValue());
                     });
         }
     }
@@ -223,11 +223,11 @@ public final class Handover {
      * Whether the holder got the lock after a nomination that is still on record, because the holder has yet to prove
      * stable.
      */
-    private static boolean isOnTrial(Succession succession, Hold hold) {
+    private static boolean isOnProbation(Succession succession, Hold hold) {
         return Nomination.of(succession.pods().lock(), hold.pod()).isPresent();
     }
 
-    private static boolean hasFailed(Pod pod, Nomination named, LockHolders pods) {
+    private static boolean hasNominationFailed(Pod pod, Nomination named, LockHolders pods) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && pods.holds().stream()
                         .noneMatch(hold ->

@@ -31,48 +31,48 @@ import org.slf4j.LoggerFactory;
  * <p>If the operator lacks the permission to watch nodes, none counts as cordoned. An informer of the Operator SDK
  * would stop the operator in that case, so this class runs its own.
  */
-public final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
+public final class CordonedNodeEventSource extends SimpleInboundEventSource<DistributedLock> {
 
-    private static final Logger log = LoggerFactory.getLogger(CordonedMachines.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.handover.CordonedMachines");
 
     /**
      * The delay before the watch is retried after a 403 response. It is long because each refusal is logged, and
      * permissions rarely change.
      */
-    private static final Duration ASK_AGAIN = Duration.ofMinutes(10);
+    private static final Duration FORBIDDEN_RETRY_DELAY = Duration.ofMinutes(10);
 
-    private static final long PATIENCE_SECONDS = 10;
+    private static final long INITIAL_SYNC_TIMEOUT_SECONDS = 10;
     private static final long PAGE_SIZE = 50;
 
     private final KubernetesClient client;
     private final Clock wallClock;
     private final LongSupplier nanoClock;
-    private final Function<String, Stream<ResourceID>> locksOnMachine;
+    private final Function<String, Stream<ResourceID>> locksOnKubernetesNode;
 
     /** The cordon state by Kubernetes node name. An uncordoned node is kept only until that change has settled. */
-    private final Map<String, Cordon> cordons = new ConcurrentHashMap<>();
+    private final Map<String, CordonState> cordons = new ConcurrentHashMap<>();
 
     /**
      * The informer whose watch is established, or null. An informer that could only list is not used, because its
      * result would soon be stale.
      */
-    private volatile @Nullable SharedIndexInformer<Node> watching;
+    private volatile @Nullable SharedIndexInformer<Node> activeInformer;
 
-    /** The most recently started informer, or null once it has stopped. Guarded by this, like {@link #asked}. */
-    private @Nullable SharedIndexInformer<Node> latest;
+    /** The most recently started informer, or null once it has stopped. Guarded by this, like {@link #lastWatchAttemptNanos}. */
+    private @Nullable SharedIndexInformer<Node> latestInformer;
 
-    private long asked;
+    private long lastWatchAttemptNanos;
 
-    public CordonedMachines(
+    public CordonedNodeEventSource(
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
-            Function<String, Stream<ResourceID>> locksOnMachine) {
+            Function<String, Stream<ResourceID>> locksOnKubernetesNode) {
         super("cordoned-machines");
         this.client = client;
         this.wallClock = wallClock;
         this.nanoClock = nanoClock;
-        this.locksOnMachine = locksOnMachine;
+        this.locksOnKubernetesNode = locksOnKubernetesNode;
     }
 
     /**
@@ -82,70 +82,70 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
     @Override
     public void start() {
         super.start();
-        watch().completeOnTimeout(false, PATIENCE_SECONDS, TimeUnit.SECONDS).join();
+        startWatch().completeOnTimeout(false, INITIAL_SYNC_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
     }
 
     /** Returns the cordon state of the pod's Kubernetes node. Does not block. */
-    public Cordon of(Pod pod) {
-        if (watching == null) {
-            askAgain();
+    public CordonState cordonStateOf(Pod pod) {
+        if (activeInformer == null) {
+            retryWatchIfDue();
         }
-        String machine = pod.getSpec().getNodeName();
-        return machine == null ? Cordon.NONE : observe(machine);
+        String kubernetesNode = pod.getSpec().getNodeName();
+        return kubernetesNode == null ? CordonState.NONE : refreshCordonState(kubernetesNode);
     }
 
     /**
      * Returns a node's cordon state from the informer's store, and records the time if it has changed. Reconciliations
      * call this too, because the informer updates its store before it calls the event handlers.
      */
-    private Cordon observe(String machine) {
-        Cordon cordon = cordons.compute(machine, (_, last) -> {
-            SharedIndexInformer<Node> informer = watching;
-            boolean isSet = informer != null && informer.getStore().getByKey(machine) != null;
-            return isSet == (last != null && last.isSet()) ? last : new Cordon(isSet, wallClock.instant());
+    private CordonState refreshCordonState(String kubernetesNode) {
+        CordonState cordonState = cordons.compute(kubernetesNode, (_, last) -> {
+            SharedIndexInformer<Node> informer = activeInformer;
+            boolean isSet = informer != null && informer.getStore().getByKey(kubernetesNode) != null;
+            return isSet == (last != null && last.isCordoned()) ? last : new CordonState(isSet, wallClock.instant());
         });
-        return Objects.requireNonNullElse(cordon, Cordon.NONE);
+        return Objects.requireNonNullElse(cordonState, CordonState.NONE);
     }
 
-    private synchronized void askAgain() {
-        if (isRunning() && latest == null && nanoClock.getAsLong() - asked >= ASK_AGAIN.toNanos()) {
-            var _ = watch();
+    private synchronized void retryWatchIfDue() {
+        if (isRunning() && latestInformer == null && nanoClock.getAsLong() - lastWatchAttemptNanos >= FORBIDDEN_RETRY_DELAY.toNanos()) {
+            var _ = startWatch();
         }
     }
 
     /** Starts a new informer. The future completes with whether its watch was established. */
-    private synchronized CompletableFuture<Boolean> watch() {
+    private synchronized CompletableFuture<Boolean> startWatch() {
         SharedIndexInformer<Node> informer = client.nodes()
                 .withField("spec.unschedulable", "true")
                 .withLimit(PAGE_SIZE)
                 .runnableInformer(0)
-                .exceptionHandler((_, failure) -> !isRefusal(failure))
-                .addEventHandler(new CordonChanges());
-        latest = informer;
-        asked = nanoClock.getAsLong();
-        var _ = informer.stopped().whenComplete((_, failure) -> ended(failure));
+                .exceptionHandler((_, failure) -> !isForbidden(failure))
+                .addEventHandler(new CordonEventHandler());
+        latestInformer = informer;
+        lastWatchAttemptNanos = nanoClock.getAsLong();
+        var _ = informer.stopped().whenComplete((_, failure) -> onInformerStopped(failure));
         return informer.start()
                 .handle((_, failure) -> {
                     if (failure == null) {
-                        watching = informer;
-                        informer.getStore().listKeys().forEach(this::wake);
+                        activeInformer = informer;
+                        informer.getStore().listKeys().forEach(this::onCordonChanged);
                     }
                     return failure == null;
                 })
                 .toCompletableFuture();
     }
 
-    private synchronized void ended(@Nullable Throwable failure) {
-        watching = null;
-        latest = null;
+    private synchronized void onInformerStopped(@Nullable Throwable failure) {
+        activeInformer = null;
+        latestInformer = null;
         if (failure != null && isRunning()) {
             log.warn("the operator has no right to list and watch Kubernetes nodes, so locks stay on cordoned nodes; to"
                     + " change that, give the operator the chart's ClusterRole holdfast-operator-machines; the operator tries again in "
-                    + ASK_AGAIN.toMinutes() + " minutes");
+                    + FORBIDDEN_RETRY_DELAY.toMinutes() + " minutes");
         }
     }
 
-    private static boolean isRefusal(Throwable failure) {
+    private static boolean isForbidden(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof KubernetesClientException refusal
                     && refusal.getCode() == HttpURLConnection.HTTP_FORBIDDEN) {
@@ -155,11 +155,11 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         return false;
     }
 
-    private void wake(String machine) {
-        cordons.values().removeIf(cordon -> !cordon.isSet() && cordon.settled().isBefore(wallClock.instant()));
-        observe(machine);
+    private void onCordonChanged(String kubernetesNode) {
+        cordons.values().removeIf(cordonState -> !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
+        refreshCordonState(kubernetesNode);
         if (isRunning()) {
-            locksOnMachine.apply(machine).distinct().forEach(this::propagateEvent);
+            locksOnKubernetesNode.apply(kubernetesNode).distinct().forEach(this::propagateEvent);
         }
     }
 
@@ -168,7 +168,7 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         super.stop();
         SharedIndexInformer<Node> informer;
         synchronized (this) {
-            informer = latest;
+            informer = latestInformer;
         }
         if (informer != null) {
             informer.stop();
@@ -178,19 +178,19 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
     /**
      * Handles the informer's events. A node is added when it is cordoned, and removed when it is uncordoned or deleted.
      */
-    private final class CordonChanges implements ResourceEventHandler<Node> {
+    private final class CordonEventHandler implements ResourceEventHandler<Node> {
 
         @Override
-        public void onAdd(Node machine) {
-            wake(machine.getMetadata().getName());
+        public void onAdd(Node kubernetesNode) {
+            onCordonChanged(kubernetesNode.getMetadata().getName());
         }
 
         @Override
-        public void onUpdate(Node before, Node now) {}
+        public void onUpdate(Node before, Node updated) {}
 
         @Override
-        public void onDelete(Node machine, boolean isFinalStateUnknown) {
-            wake(machine.getMetadata().getName());
+        public void onDelete(Node kubernetesNode, boolean isFinalStateUnknown) {
+            onCordonChanged(kubernetesNode.getMetadata().getName());
         }
     }
 }

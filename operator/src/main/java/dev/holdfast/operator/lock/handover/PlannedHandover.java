@@ -13,53 +13,53 @@ import java.util.Optional;
 /**
  * A hand-over that the operator should request. It builds the pod annotations that make the request.
  *
- * @param failed the pod on which to record a {@link PodFailure}: the holder, or the successor of an earlier request
+ * @param failedPod the pod on which to record a {@link PodFailure}: the holder, or the successor of an earlier request
  */
-record Transfer(Hold hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failed) {
+record PlannedHandover(Hold hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failedPod) {
 
-    record Patch(Pod pod, Map<String, String> annotations) {}
+    record AnnotationPatch(Pod pod, Map<String, String> annotations) {}
 
     /**
      * The name of the annotation in which the operator keeps a copy of its own request. The copy identifies the author,
      * because a user may overwrite the request and name another pod for the same token.
      */
-    private static String copyAnnotation(String lock) {
+    private static String requestCopyAnnotation(String lock) {
         return "requested.holdfast.dev/" + lock;
     }
 
     static boolean isFromOperator(String lock, Pod holder, ResignRequest request) {
-        return request.text().equals(holder.getMetadata().getAnnotations().get(copyAnnotation(lock)));
+        return request.text().equals(holder.getMetadata().getAnnotations().get(requestCopyAnnotation(lock)));
     }
 
-    ResignRequest request() {
+    ResignRequest resignRequest() {
         return new ResignRequest(hold.token(), successor.name());
     }
 
     /** The failed successor of an earlier request, if this hand-over replaces one. */
-    Optional<RankedPod> replaced() {
-        return failed.filter(pod -> !pod.has(hold));
+    Optional<RankedPod> replacedSuccessor() {
+        return failedPod.filter(pod -> !pod.isHolderOf(hold));
     }
 
     /**
      * The annotation patches, in the order in which to apply them. The request itself comes last, so that the failure
      * and the attempt are already counted if the operator stops halfway.
      */
-    List<Patch> patches(String lock, Instant now) {
-        List<Patch> patches = new ArrayList<>();
-        failed.map(RankedPod::pod).ifPresent(pod -> {
+    List<AnnotationPatch> patches(String lock, Instant now) {
+        List<AnnotationPatch> patches = new ArrayList<>();
+        failedPod.map(RankedPod::pod).ifPresent(pod -> {
             PodFailure failure = PodFailure.next(PodFailure.of(lock, pod), hold.token(), now, successor.isCordoned());
-            patches.add(new Patch(pod, Map.of(PodFailure.annotation(lock), failure.text())));
+            patches.add(new AnnotationPatch(pod, Map.of(PodFailure.annotationName(lock), failure.annotationValue())));
         });
-        if (HandoverPolicy.of(cause).tracksNominations() && !successor.has(hold)) {
+        if (HandoverPolicy.of(cause).tracksNominations() && !successor.isHolderOf(hold)) {
             Nomination named = Nomination.next(Nomination.of(lock, successor.pod()), hold.token(), now);
-            patches.add(new Patch(successor.pod(), Map.of(Nomination.annotation(lock), named.text())));
+            patches.add(new AnnotationPatch(successor.pod(), Map.of(Nomination.annotationName(lock), named.annotationValue())));
         }
-        patches.add(new Patch(
+        patches.add(new AnnotationPatch(
                 hold.pod(),
                 Map.of(
-                        PodContract.resignAnnotation(lock), request().text(),
-                        copyAnnotation(lock), request().text(),
-                        PodContract.rolloutAnnotation(lock), cause.note(hold.token()))));
+                        PodContract.resignAnnotation(lock), resignRequest().text(),
+                        requestCopyAnnotation(lock), resignRequest().text(),
+                        PodContract.rolloutAnnotation(lock), cause.annotationValue(hold.token()))));
         return patches;
     }
 }
