@@ -70,7 +70,7 @@ final class Faults {
      */
     static Stream<FaultyResource> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
         Map<FaultyResource, List<Pod>> podsByLock = new HashMap<>();
-        pods.filter(pod -> !pod.isMarkedForDeletion() && !LockHolders.isOver(pod))
+        pods.filter(pod -> !pod.isMarkedForDeletion() && !LockHolders.isTerminated(pod))
                 .filter(pod -> pod.getSpec().getSchedulingGates().isEmpty())
                 .forEach(pod -> LockHolders.locksOf(pod)
                         .forEach(lock -> podsByLock
@@ -93,8 +93,8 @@ final class Faults {
                 && pods.stream()
                         .allMatch(pod -> pod.getStatus() == null
                                 || "Pending".equals(pod.getStatus().getPhase()))
-                && (pods.stream().noneMatch(LockHolders::waitsForLocks)
-                        || pods.stream().anyMatch(LockHolders::hasStartedSidecar));
+                && (pods.stream().noneMatch(LockHolders::isWaitingForLocks)
+                        || pods.stream().anyMatch(LockHolders::hasSidecarPassedStartupProbe));
     }
 
     /** Returns the node sets that are not Ready, except new ones that only wait for their first quarantine to end. */

@@ -155,7 +155,7 @@ final class ReconcileLoops implements AutoCloseable {
     private final class InjectedPodSource implements Quarantines.ActivePods {
         @Override
         public Stream<Pod> listCached() {
-            return lockReconciler.cachedPods().filter(pod -> !LockHolders.isOver(pod));
+            return lockReconciler.cachedPods().filter(pod -> !LockHolders.isTerminated(pod));
         }
 
         @Override
@@ -172,7 +172,7 @@ final class ReconcileLoops implements AutoCloseable {
                     .list()
                     .getItems()
                     .stream()
-                    .filter(pod -> !LockHolders.isOver(pod));
+                    .filter(pod -> !LockHolders.isTerminated(pod));
         }
     }
 

@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.toUnmodifiableSet;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.nodeset.redis.NodeEntries;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
@@ -77,8 +77,8 @@ final class ClaimTracker {
     private final Map<String, Long> lastRenewalNanos = new HashMap<>();
 
     private record ReportedClaim(String pod, int slot, long token) {
-        static ReportedClaim of(Hold hold) {
-            return new ReportedClaim(hold.pod().getMetadata().getName(), hold.slot(), hold.token());
+        static ReportedClaim of(HeldLease heldLease) {
+            return new ReportedClaim(heldLease.pod().getMetadata().getName(), heldLease.slot(), heldLease.token());
         }
     }
 
@@ -125,14 +125,14 @@ final class ClaimTracker {
      * @param slots how many holders or shards the lock has
      */
     synchronized LockHolders compare(LockHolders pods, Duration lease, int slots) {
-        Set<ReportedClaim> claims = pods.holds().stream()
+        Set<ReportedClaim> claims = pods.leases().stream()
                 // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
-                .filter(hold -> hold.token() != 0 && hold.slot() < LockFile.MOST_SHARDS)
+                .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MOST_SHARDS)
                 .map(ReportedClaim::of)
                 .collect(toUnmodifiableSet());
         Map<String, PodReport> reportsByPod = new HashMap<>();
-        for (Pod pod : pods.living()) {
-            Map<Integer, Long> tokens = LockHolders.tokens(pods.lock(), pod);
+        for (Pod pod : pods.livePods()) {
+            Map<Integer, Long> tokens = LockHolders.reportedTokens(pods.lock(), pod);
             if (!isLeaving(pods.lock(), pod) && !tokens.containsValue(0L)) {
                 reportsByPod.put(pod.getMetadata().getName(), new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
             }
@@ -146,7 +146,7 @@ final class ClaimTracker {
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
         reportSnapshot = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
-        return pods.contradictedBy(hold -> confirmedStaleClaims.contains(ReportedClaim.of(hold)), unreportedHolders, renewingUnreportedHolders());
+        return pods.contradictedBy(heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)), unreportedHolders, renewingUnreportedHolders());
     }
 
     private Set<String> renewingUnreportedHolders() {

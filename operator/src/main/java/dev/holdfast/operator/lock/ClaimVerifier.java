@@ -91,14 +91,14 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     LockHolders check(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
         LockHolders rest = applyRecordedResults(lock, pods);
-        if (used.isEmpty() || pods.living().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
+        if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
             trackers.remove(id);
             return rest.contradictedBy(_ -> false, Set.of(), Set.of());
         }
         ClaimTracker tracker = trackers.get(id);
         if (tracker == null || !tracker.nodeSet.equals(used.get())) {
             tracker = new ClaimTracker(
-                    used.get(), DegradedCondition.podsListedAsNotReporting(lock), rest.renewing(), nanoClock.getAsLong());
+                    used.get(), DegradedCondition.podsListedAsNotReporting(lock), rest.renewingUnreportedHolders(), nanoClock.getAsLong());
         }
         LockHolders checked = tracker.compare(rest, lock.getSpec().leaseDuration(), slots);
         trackers.put(id, tracker);
@@ -115,9 +115,9 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lock())))
-                .filter(pod -> LockHolders.tokens(pods.lock(), pod).isEmpty())
+                .filter(pod -> LockHolders.reportedTokens(pods.lock(), pod).isEmpty())
                 .isEmpty());
-        return pods.contradictedBy(hold -> TermEndReasons.wasContradicted(lock, hold), routed, routed);
+        return pods.contradictedBy(heldLease -> TermEndReasons.wasContradicted(lock, heldLease), routed, routed);
     }
 
     private void startDueReads() {

@@ -64,13 +64,13 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * @param outage the lock's outage, if it has outlasted its grace period
      */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
-        List<String> withoutLock = pods.living().stream()
+        List<String> withoutLock = pods.livePods().stream()
                 .filter(pod -> SuspendedCondition.mustKeepLocks(pod)
                         && pod.getMetadata().getDeletionTimestamp() == null)
-                .filter(pod -> whenHeldContainerStatuses(pod).anyMatch(LockHolders::runs)
-                        && !pods.pods().contains(pod))
+                .filter(pod -> whenHeldContainerStatuses(pod).anyMatch(LockHolders::isRunning)
+                        && !pods.holderPods().contains(pod))
                 .map(pod -> pod.getMetadata().getName())
-                .filter(name -> !pods.silent().contains(name))
+                .filter(name -> !pods.unreportedHolders().contains(name))
                 .sorted()
                 .toList();
         if (!withoutLock.isEmpty()) {
@@ -105,9 +105,9 @@ record DegradedCondition(String reason, String message, List<String> pods) {
         if (spec.exposure().readinessGate() != ReadinessGate.Holder) {
             return Optional.empty();
         }
-        List<String> names = pods.living().stream()
+        List<String> names = pods.livePods().stream()
                 .filter(pod ->
-                        pod.getMetadata().getDeletionTimestamp() == null && !LockHolders.hasGate(pods.lock(), pod))
+                        pod.getMetadata().getDeletionTimestamp() == null && !LockHolders.hasReadinessGate(pods.lock(), pod))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();
@@ -126,7 +126,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * degraded.
      */
     static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
-        return Optional.of(pods.notReporting())
+        return Optional.of(pods.podsWithStaleReports())
                 .filter(names -> !names.isEmpty())
                 .map(names -> new DegradedCondition(
                         REASON_POD_NOT_REPORTING,
@@ -176,7 +176,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     }
 
     private static Optional<DegradedCondition> detectHolderNotRunning(LockHolders pods) {
-        return pods.pods().stream()
+        return pods.holderPods().stream()
                 .flatMap(pod -> whenHeldContainerStatuses(pod)
                         .flatMap(container -> describeContainerFailure(container).stream())
                         .map(failure -> ofHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
@@ -198,7 +198,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     }
 
     private static Optional<DegradedCondition> detectHolderWithoutWorker(LockHolders pods) {
-        return pods.pods().stream()
+        return pods.holderPods().stream()
                 .filter(pod -> LockHolders.lacksWorker(pods.lock(), pod))
                 .findFirst()
                 .map(pod -> ofHolder(

@@ -118,7 +118,7 @@ public final class EndpointSync {
         }
         Set<String> labelled = podVersions(
                 pods.stream().filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(name))));
-        Set<String> holding = podVersions(LockHolders.of(name, pods).pods().stream());
+        Set<String> holding = podVersions(LockHolders.of(name, pods).holderPods().stream());
         return Optional.of(new ChangedLock(lock, podVersions, !labelled.equals(holding)));
     }
 

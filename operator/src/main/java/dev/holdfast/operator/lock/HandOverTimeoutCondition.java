@@ -21,9 +21,9 @@ final class HandOverTimeoutCondition {
      * @param field the name of the setting in the lock's mode
      */
     static void addTo(Conditions conditions, LockHolders pods, String field) {
-        List<String> ignoring = pods.living().stream()
-                .filter(pod -> pods.pods().contains(pod) || pods.isCampaigning(pod))
-                .filter(pod -> !LockHolders.message(pods.lock(), pod).has(Flag.HAND_OVER_TIMEOUT))
+        List<String> ignoring = pods.livePods().stream()
+                .filter(pod -> pods.holderPods().contains(pod) || pods.isCampaigning(pod))
+                .filter(pod -> !LockHolders.conditionMessage(pods.lock(), pod).has(Flag.HAND_OVER_TIMEOUT))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();

@@ -26,19 +26,19 @@ record HolderStatus(
 
     @Override
     public List<Holder> holders() {
-        return pods.holds().stream()
-                .map(hold -> new Holder(
-                        hold.pod().getMetadata().getName(),
-                        hold.pod().getMetadata().getUid(),
-                        hasSlots() ? hold.slot() : null,
-                        hold.token(),
-                        hold.since(),
+        return pods.leases().stream()
+                .map(heldLease -> new Holder(
+                        heldLease.pod().getMetadata().getName(),
+                        heldLease.pod().getMetadata().getUid(),
+                        hasSlots() ? heldLease.slot() : null,
+                        heldLease.token(),
+                        heldLease.since(),
                         across.cluster().orElse(null)))
                 .toList();
     }
 
     private boolean hasSlots() {
-        return lock.getSpec().holders() > 1 || pods.holds().size() > 1;
+        return lock.getSpec().holders() > 1 || pods.leases().size() > 1;
     }
 
     @Override
@@ -52,10 +52,10 @@ record HolderStatus(
         Optional<Holder> elsewhere = across.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
-        } else if (pods.holds().isEmpty()) {
+        } else if (pods.leases().isEmpty()) {
             conditions.set("Held", false, "NotHeld", whyNotHeld());
         } else {
-            String slots = pods.holds().size() + " of " + lock.getSpec().holders() + " slots are held";
+            String slots = pods.leases().size() + " of " + lock.getSpec().holders() + " slots are held";
             conditions.set(
                     "Held", true, "Held", hasSlots() ? slots : describeHolder(holders().getFirst()));
         }
@@ -90,7 +90,7 @@ record HolderStatus(
     }
 
     private String whyNotHeld() {
-        if (!pods.notReporting().isEmpty()) {
+        if (!pods.podsWithStaleReports().isEmpty()) {
             return "no pod reports a lease that is valid; see the condition Degraded";
         }
         if (across.isPausedByOtherCluster()) {
@@ -100,8 +100,8 @@ record HolderStatus(
         if (lock.getSpec().suspends()) {
             return "no pod holds the lock, because it has spec.suspend";
         }
-        return pods.candidates() == 0
-                ? "no pod campaigns; " + pods.howToGetCandidates()
-                : "no pod holds the lock; candidates: " + pods.candidates();
+        return pods.candidateCount() == 0
+                ? "no pod campaigns; " + pods.noCandidatesAdvice()
+                : "no pod holds the lock; candidates: " + pods.candidateCount();
     }
 }

@@ -8,7 +8,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.handover.CordonedNodeEventSource;
-import dev.holdfast.operator.lock.pods.EndedPods;
+import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
@@ -39,7 +39,7 @@ final class LockEventSources {
 
     final CordonedNodeEventSource cordonedNodes;
     final ClaimVerifier claimVerifier;
-    final EndedPods terminatedPodLeases = new EndedPods();
+    final TerminatedPodLeases terminatedPodLeases = new TerminatedPodLeases();
     private final NodeSetSettings nodeSetSettings;
     private final NodeSetSelector nodeSetSelector;
     private final SharedSets sharedSets;

@@ -177,7 +177,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
         dependencies.objects().withdrawStaleClaims(holders, errors);
-        if (!holders.holds().isEmpty()) {
+        if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     lock.getSpec(), holders, Set.of(), dependencies.wallClock().instant());
             dependencies.objects().updateEndpointsAndLabels(lock, holders, routing.targetPods(), errors, context);
@@ -200,7 +200,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * not exist. Reads only the cache, so it returns false until the cache has synced. Thread-safe.
      */
     public boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        List<Pod> living = LockHolders.of(lock, eventSources.podsOf(namespace, lock)).living();
+        List<Pod> living = LockHolders.of(lock, eventSources.podsOf(namespace, lock)).livePods();
         String note = lock + '=' + PodContract.CLUSTER_NODE_SET;
         return !living.isEmpty()
                 && living.stream()

@@ -17,7 +17,7 @@ import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
-import dev.holdfast.operator.lock.pods.EndedPods;
+import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -72,7 +72,7 @@ final class LockReconciliation {
             NodeBars lockAdmin,
             NodeSetSettings nodeSets,
             ClaimVerifier claimVerifier,
-            EndedPods terminatedPodLeases,
+            TerminatedPodLeases terminatedPodLeases,
             LockResourceApplier objects,
             HandoverRequester handover,
             TrafficRouter traffic,
@@ -154,7 +154,7 @@ final class LockReconciliation {
             routeTraffic(
                     holders,
                     unreachableMarker(nodes),
-                    across.remoteHolder().isEmpty() && holders.isChangingHands(lock, dependencies.wallClock.instant()));
+                    across.remoteHolder().isEmpty() && holders.isHandoverInProgress(lock, dependencies.wallClock.instant()));
             Succession succession = dependencies.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, pause);
             refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedByOtherCluster()));
@@ -237,7 +237,7 @@ final class LockReconciliation {
     private void releaseLeasesOfTerminatedPods(LockNodes nodes) {
         if (nodes instanceof LockNodes.Ready ready && ready.quorum() && nodeSet.isPresent()) {
             dependencies.terminatedPodLeases
-                    .take(lock.getMetadata().getNamespace(), name)
+                    .drainTerminated(lock.getMetadata().getNamespace(), name)
                     .forEach(ended -> dependencies.lockAdmin.release(nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
         }
     }
@@ -263,7 +263,7 @@ final class LockReconciliation {
     private void routeTraffic(LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandoverInProgress) {
         BiConsumer<LockHolders, List<Pod>> expose = (pods, targets) -> {
             if (isHandoverInProgress && targets.isEmpty()) {
-                requeueDelays.add(LockHolders.HANDOVER);
+                requeueDelays.add(LockHolders.HANDOVER_GRACE_PERIOD);
             } else {
                 dependencies.objects.updateEndpointsAndLabels(lock, pods, targets, errors, context);
             }
@@ -273,7 +273,7 @@ final class LockReconciliation {
                     .update(lock, holders, dependencies.wallClock.instant(), marker, expose)
                     .ifPresent(requeueDelays::add);
         } else {
-            expose.accept(holders, holders.pods());
+            expose.accept(holders, holders.holderPods());
         }
     }
 
@@ -314,9 +314,9 @@ final class LockReconciliation {
             dependencies.handover.request(lock, succession);
             return;
         }
-        holders.holds().stream()
-                .filter(hold -> hold.token() == asked.get().token())
-                .forEach(hold -> dependencies.suspension.requestHandover(holders.lock(), hold.pod(), asked.get()));
+        holders.leases().stream()
+                .filter(heldLease -> heldLease.token() == asked.get().token())
+                .forEach(heldLease -> dependencies.suspension.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
     }
 
     private void refreshSidecarVolumes(LockNodes nodes, Supplier<Optional<Duration>> volumeRefresher) {

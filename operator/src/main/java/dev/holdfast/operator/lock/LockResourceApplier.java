@@ -81,7 +81,7 @@ final class LockResourceApplier {
             SidecarCompatibility sidecars = usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
                     ? present.map(wanted::sidecarVersions)
                             .orElse(SidecarCompatibility.ANY_VERSION)
-                            .next(sidecarImage, holders.living())
+                            .next(sidecarImage, holders.livePods())
                     : SidecarCompatibility.ANY_VERSION;
             errors.applyOptional("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
@@ -119,9 +119,9 @@ final class LockResourceApplier {
 
     /** Corrects the conditions of the pods that wrongly claim the lock. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
-        holders.claims().forEach(pod -> errors.runRequired("Pod", () -> patches.withdraw(holders.lock(), pod)));
-        holders.contradictedInFull()
-                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
+        holders.staleClaimants().forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
+        holders.fullyContradictedPods()
+                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
     }
 
     /**
@@ -134,9 +134,9 @@ final class LockResourceApplier {
             ApplyErrors errors,
             Context<DistributedLock> context) {
         errors.runRequired("EndpointSlice", () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
-        pods.all()
+        pods.allPods()
                 .forEach(pod ->
-                        errors.runRequired("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
+                        errors.runRequired("Pod", () -> patches.setHolderLabel(pods.lock(), pod, targets.contains(pod))));
     }
 
     /**

@@ -133,7 +133,7 @@ final class LockStatusWriter {
                         : holders.stream().findFirst().or(across::remoteHolder).orElse(null),
                 holders,
                 everywhere.isEmpty() ? null : mode.formatHeldBy(everywhere),
-                pods.candidates(),
+                pods.candidateCount(),
                 before.transitions() + holderChanges.acquired().size(),
                 generation,
                 LockHistory.next(

@@ -86,8 +86,8 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
      */
     private static boolean isAssignedToAllPods(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();
-        return pods.living().stream().anyMatch(pod -> pods.isOn(name, pod))
-                && !pods.runsSidecarOfAnother(
+        return pods.livePods().stream().anyMatch(pod -> pods.isAssignedToNodeSet(name, pod))
+                && !pods.mayHaveSidecarOnOtherNodeSet(
                         name, Instant.parse(set.getMetadata().getCreationTimestamp()));
     }
 

@@ -57,18 +57,18 @@ final class NodeSetMigration {
                         && !isUnusedRestoredConfiguration(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
-                .orElseGet(() -> leaseExpiryWaits.contains(uid) || statusShowsMigration(lock) || lockHolders.runsSidecarOfAnother(set, nodeSetCreatedAt));
+                .orElseGet(() -> leaseExpiryWaits.contains(uid) || statusShowsMigration(lock) || lockHolders.mayHaveSidecarOnOtherNodeSet(set, nodeSetCreatedAt));
         if (!mustMove) {
             leaseExpiryWaits.remove(uid);
             return requested;
         }
-        if (!lockHolders.living().isEmpty()) {
+        if (!lockHolders.livePods().isEmpty()) {
             leaseExpiryWaits.reset(uid);
             return waitingForMigration(
                     requested,
                     "pods still use the old Redis nodes, which belong to another node set or to a deleted node set of the same name, or come from a backup: "
-                            + ShardMigration.formatPodNames(lockHolders.living()) + "; scale all pods of the lock ("
-                            + lockHolders.living().size() + ") to zero to move it to "
+                            + ShardMigration.formatPodNames(lockHolders.livePods()) + "; scale all pods of the lock ("
+                            + lockHolders.livePods().size() + ") to zero to move it to "
                             + NodeSetNames.displayName(set));
         }
         // Use the old configuration's limit, because the new node set's maxLeaseDuration says nothing about the old
@@ -97,7 +97,7 @@ final class NodeSetMigration {
     private boolean isUnusedRestoredConfiguration(DistributedLock lock, String configuration, LockHolders pods) {
         return Json.parseObject(configuration).get("namespace") instanceof String original
                 && !original.equals(lock.getMetadata().getNamespace())
-                && pods.all().isEmpty()
+                && pods.allPods().isEmpty()
                 && !leaseExpiryWaits.contains(lock.getMetadata().getUid())
                 && !statusShowsMigration(lock);
     }

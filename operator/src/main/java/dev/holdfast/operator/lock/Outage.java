@@ -7,7 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Duration;
@@ -52,8 +52,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
             DistributedLockSpec spec,
             LockHolders pods,
             CrossClusterStatus across,
-            Function<Hold, Optional<String>> whyHolderStays) {
-        if (spec.suspends() || across.isPausedByOtherCluster() || across.remoteHolder().isPresent() || pods.candidates() == 0) {
+            Function<HeldLease, Optional<String>> whyHolderStays) {
+        if (spec.suspends() || across.isPausedByOtherCluster() || across.remoteHolder().isPresent() || pods.candidateCount() == 0) {
             return Optional.empty();
         }
         Optional<Outage> ofPrograms = detectNoProgramReady(spec, pods);
@@ -62,12 +62,12 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         }
         // Existing pods keep their readiness gate after it is removed from the lock's spec.
         boolean isExposed = !spec.exposure().equals(Exposure.NONE)
-                || pods.living().stream().anyMatch(pod -> LockHolders.hasGate(pods.lock(), pod));
-        if (pods.holds().isEmpty()) {
+                || pods.livePods().stream().anyMatch(pod -> LockHolders.hasReadinessGate(pods.lock(), pod));
+        if (pods.leases().isEmpty()) {
             return isExposed ? detectNoHealthyPod(pods) : Optional.empty();
         }
         if (isExposed
-                && pods.pods().stream().allMatch(pod -> conditionIfFalse("Ready", pod).isPresent())) {
+                && pods.holderPods().stream().allMatch(pod -> conditionIfFalse("Ready", pod).isPresent())) {
             return Optional.of(holderNotReadyOutage(spec, pods, whyHolderStays));
         }
         return detectMissingTargetPort(spec, pods).or(() -> detectIdleHolder(pods));
@@ -79,11 +79,11 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      */
     private static Optional<Outage> detectNoProgramReady(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
-                pods.living().stream().filter(LockHolders::isCandidate).toList();
+                pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         // One supervised pod suffices, because a pod omits the holdfast-run flag while it hands over because of
         // appHealth.
         boolean failEverywhere = spec.appHealth() != null
-                && candidates.stream().anyMatch(pod -> LockHolders.isSupervised(pods.lock(), pod))
+                && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lock(), pod))
                 && candidates.stream()
                         .allMatch(pod -> conditionIfFalse("ContainersReady", pod).isPresent());
         String message = "no pod's program gets ready under holdfast-run; read the pods' logs, and raise"
@@ -100,29 +100,29 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     }
 
     private static Outage holderNotReadyOutage(
-            DistributedLockSpec spec, LockHolders pods, Function<Hold, Optional<String>> whyHolderStays) {
-        Hold hold = pods.holds().getFirst();
-        Duration gracePeriod = pods.pods().stream().anyMatch(LockHolders::wasNeverReady) ? STARTUP_GRACE_PERIOD : HAND_OVER_GRACE_PERIOD;
+            DistributedLockSpec spec, LockHolders pods, Function<HeldLease, Optional<String>> whyHolderStays) {
+        HeldLease heldLease = pods.leases().getFirst();
+        Duration gracePeriod = pods.holderPods().stream().anyMatch(LockHolders::wasNeverReady) ? STARTUP_GRACE_PERIOD : HAND_OVER_GRACE_PERIOD;
         return new Outage(
                 DegradedCondition.ofHolder(
                         REASON_HOLDER_NOT_READY,
-                        hold.pod(),
-                        "it gets no traffic, because " + whyNotReady(pods.lock(), hold, whyHolderStays)),
-                LockHolders.isSupervised(pods.lock(), hold.pod()) ? startupTimeout(spec) : gracePeriod);
+                        heldLease.pod(),
+                        "it gets no traffic, because " + whyNotReady(pods.lock(), heldLease, whyHolderStays)),
+                LockHolders.runsUnderHoldfastRun(pods.lock(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
     }
 
-    private static String whyNotReady(String lock, Hold hold, Function<Hold, Optional<String>> whyHolderStays) {
-        Pod pod = hold.pod();
+    private static String whyNotReady(String lock, HeldLease heldLease, Function<HeldLease, Optional<String>> whyHolderStays) {
+        Pod pod = heldLease.pod();
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return "it is terminating and not ready; let its application resign when it stops serving";
         }
         if (conditionIfFalse("ContainersReady", pod).isPresent()) {
             return "its containers are not ready"
-                    + whyHolderStays.apply(hold).map(why -> "; " + why).orElse("")
+                    + whyHolderStays.apply(heldLease).map(why -> "; " + why).orElse("")
                     + "; check its readiness probe and its log, or hand the lock over";
         }
         return LockHolders.locksOf(pod).stream()
-                .filter(other -> !other.equals(lock) && LockHolders.hasGate(other, pod))
+                .filter(other -> !other.equals(lock) && LockHolders.hasReadinessGate(other, pod))
                 .filter(other -> conditionIfFalse(PodContract.conditionType(other), pod).isPresent())
                 .min(Comparator.naturalOrder())
                 .map(other -> "it also has the readiness gate of the lock " + other
@@ -134,11 +134,11 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectMissingTargetPort(DistributedLockSpec spec, LockHolders pods) {
         return Optional.ofNullable(spec.exposure().service()).stream()
                 .flatMap(service -> service.ports().stream())
-                .filter(port -> LockResources.endpointPort(port, pods.pods()).isEmpty())
+                .filter(port -> LockResources.endpointPort(port, pods.holderPods()).isEmpty())
                 .findFirst()
                 .map(port -> DegradedCondition.ofHolder(
                         REASON_TARGET_PORT_MISSING,
-                        pods.pods().getFirst(),
+                        pods.holderPods().getFirst(),
                         "none of its containers has a port named "
                                 + Objects.requireNonNull(port.targetPort()).getStrVal() + ", so port " + port.port()
                                 + " of the Service leads nowhere; name the container's port, or correct targetPort"))
@@ -151,7 +151,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      */
     private static Optional<Outage> detectNoHealthyPod(LockHolders pods) {
         List<Pod> candidates =
-                pods.living().stream().filter(LockHolders::isCandidate).toList();
+                pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         if (candidates.stream().anyMatch(pod -> whyCannotAcquire(pods.lock(), pod).isEmpty())) {
             return Optional.empty();
         }
@@ -168,33 +168,33 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      * condition {@code Ready} already reports it.
      */
     private static Optional<String> whyCannotAcquire(String lock, Pod pod) {
-        Optional<Cause> cause = LockHolders.cause(lock, pod);
+        Optional<Cause> cause = LockHolders.notHeldCause(lock, pod);
         if (cause.equals(Optional.of(Cause.UNHEALTHY))) {
             return Optional.of("fails the lock's appHealth, or its application does not run; read its log");
         }
         if (cause.equals(Optional.of(Cause.LACKS_EARLIER_LOCK))) {
             return Optional.of("waits for an earlier lock of its list; see who holds that lock");
         }
-        boolean isFailing = LockHolders.message(lock, pod).has(Flag.FAILING)
+        boolean isFailing = LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)
                 || LockHolders.lacksWorker(lock, pod)
-                || (LockHolders.isSupervised(lock, pod)
+                || (LockHolders.runsUnderHoldfastRun(lock, pod)
                         && conditionIfFalse("ContainersReady", pod).isPresent());
         return isFailing ? Optional.of("is failing; read its log") : Optional.empty();
     }
 
     private static Optional<Outage> detectIdleHolder(LockHolders pods) {
-        if (!pods.pods().stream()
-                .allMatch(pod -> LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED))) {
+        if (!pods.holderPods().stream()
+                .allMatch(pod -> LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED))) {
             return Optional.empty();
         }
-        return pods.living().stream()
+        return pods.livePods().stream()
                 .filter(pod -> pods.isCampaigning(pod)
-                        && LockHolders.message(pods.lock(), pod).has(Flag.ASKING))
+                        && LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING))
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(waiting -> DegradedCondition.ofHolder(
                         REASON_HOLDER_IDLE,
-                        pods.pods().getFirst(),
+                        pods.holderPods().getFirst(),
                         "its application has never asked for it, while a worker waits in pod " + waiting
                                 + "; read the holder's log, then hand the lock over or delete the holder"))
                 .map(condition -> new Outage(condition, STARTUP_GRACE_PERIOD));

@@ -23,7 +23,7 @@ final class OutdatedSidecars {
      */
     static String restartAdvice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());
-        List<Pod> outdated = pods.living().stream()
+        List<Pod> outdated = pods.livePods().stream()
                 .filter(pod -> LockHolders.condition(pods.lock(), pod)
                         .filter(condition -> ConditionReasons.NO_QUORUM.equals(condition.getReason()))
                         .isPresent())
@@ -38,7 +38,7 @@ final class OutdatedSidecars {
 
     private static boolean startedBefore(ContainerStatus sidecar, Instant time) {
         String started =
-                LockHolders.runs(sidecar) ? sidecar.getState().getRunning().getStartedAt() : null;
+                LockHolders.isRunning(sidecar) ? sidecar.getState().getRunning().getStartedAt() : null;
         return started != null && Instant.parse(started).isBefore(time);
     }
 }

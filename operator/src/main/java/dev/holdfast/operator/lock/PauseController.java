@@ -183,15 +183,15 @@ final class PauseController {
         Map<String, Long> tokens = new HashMap<>();
         finding.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
         PauseProgress pauseProgress = pauses.get(uid(lock));
-        for (LockHolders.Hold hold : pods.holds()) {
-            String name = hold.pod().getMetadata().getName();
-            if (SuspendedCondition.hasLeaseEnded(hold, finding)) {
-                patches.withdraw(pods.lock(), hold.pod());
+        for (LockHolders.HeldLease heldLease : pods.leases()) {
+            String name = heldLease.pod().getMetadata().getName();
+            if (SuspendedCondition.hasLeaseEnded(heldLease, finding)) {
+                patches.withdrawClaim(pods.lock(), heldLease.pod());
             } else if (finding.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
                     || (pauseProgress != null && !isAnyCampaigning(pods) && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
-                tokens.put(name, hold.token());
+                tokens.put(name, heldLease.token());
             }
         }
         tokens.forEach((name, token) -> pods.pod(name)
@@ -203,11 +203,11 @@ final class PauseController {
      * because sidecars release their shards by themselves in a pause.
      */
     void withdrawExpiredShards(Finding finding, LockHolders owners) {
-        owners.holds().stream()
-                .filter(hold -> SuspendedCondition.hasLeaseEnded(hold, finding))
-                .map(LockHolders.Hold::pod)
+        owners.leases().stream()
+                .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, finding))
+                .map(LockHolders.HeldLease::pod)
                 .distinct()
-                .forEach(pod -> patches.withdraw(owners.lock(), pod));
+                .forEach(pod -> patches.withdrawClaim(owners.lock(), pod));
     }
 
     /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */
@@ -264,7 +264,7 @@ final class PauseController {
             LockHolders pods,
             Optional<SharedLock> sharedLock) {
         boolean mayHaveStrayMarker =
-                sharedLock.map(SharedLock::hasStrayBar).orElseGet(() -> pods.holds().isEmpty() && isAnyCampaigning(pods));
+                sharedLock.map(SharedLock::hasStrayBar).orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
             markerRemovals.remove(uid(lock));
             return Optional.empty();
@@ -292,12 +292,12 @@ final class PauseController {
     private static boolean isPreferredPodStillPaused(DistributedLock lock, LockHolders pods) {
         ToIntFunction<Pod> rank = pod ->
                 Preference.rank(lock.getSpec().preferred(), pod.getMetadata().getLabels());
-        IntSummaryStatistics ranks = pods.living().stream()
+        IntSummaryStatistics ranks = pods.livePods().stream()
                 .filter(pod -> pods.isSuspended(pod) || pods.isCampaigning(pod))
                 .mapToInt(rank)
                 .summaryStatistics();
         return ranks.getMin() < ranks.getMax()
-                && pods.living().stream()
+                && pods.livePods().stream()
                         .noneMatch(pod -> pods.isCampaigning(pod) && rank.applyAsInt(pod) == ranks.getMin());
     }
 
@@ -306,7 +306,7 @@ final class PauseController {
     }
 
     private static boolean isAnyCampaigning(LockHolders pods) {
-        return pods.living().stream().anyMatch(pods::isCampaigning);
+        return pods.livePods().stream().anyMatch(pods::isCampaigning);
     }
 
     private static boolean statusRecordsPauseMarker(DistributedLock lock) {

@@ -24,8 +24,8 @@ final class RedisUnreachableMessage {
     private RedisUnreachableMessage() {}
 
     static String message(LockHolders pods, List<String> addresses) {
-        Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.living().stream()
-                .flatMap(pod -> LockHolders.message(pods.lock(), pod).connectionFailure().stream())
+        Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.livePods().stream()
+                .flatMap(pod -> LockHolders.conditionMessage(pods.lock(), pod).connectionFailure().stream())
                 .toList());
         String nodes = describeAddresses(addresses);
         return "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; "

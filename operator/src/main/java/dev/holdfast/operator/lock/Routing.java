@@ -55,12 +55,12 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
      * @param lostNodes the Kubernetes nodes that are known to be lost
      */
     static Routing decide(DistributedLockSpec spec, LockHolders pods, Set<String> lostNodes, Instant now) {
-        List<Pod> renewing = pods.living().stream()
-                .filter(pod -> pods.renewing().contains(podName(pod)) && LockHolders.isCandidate(pod))
+        List<Pod> renewing = pods.livePods().stream()
+                .filter(pod -> pods.renewingUnreportedHolders().contains(podName(pod)) && LockHolders.isCandidate(pod))
                 .toList();
         List<Pod> holders =
-                Stream.concat(pods.pods().stream(), renewing.stream()).toList();
-        List<Pod> targets = new ArrayList<>(pods.pods());
+                Stream.concat(pods.holderPods().stream(), renewing.stream()).toList();
+        List<Pod> targets = new ArrayList<>(pods.holderPods());
         int unreportedSlots = Math.max(0, spec.holders() - targets.size());
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
@@ -76,13 +76,13 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
-                        && (!spec.exposure().equals(Exposure.NONE) || LockHolders.hasGate(pods.lock(), pod)))
+                        && (!spec.exposure().equals(Exposure.NONE) || LockHolders.hasReadinessGate(pods.lock(), pod)))
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
             Predicate<Pod> isRelief =
                     pod -> !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
-            if (pods.living().stream().anyMatch(isRelief)) {
+            if (pods.livePods().stream().anyMatch(isRelief)) {
                 isUnreachable =
                         isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isRelief.test(pod)));
             }
@@ -91,16 +91,16 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
         // Kubernetes reflects a lost node only in pods that were Ready, so any holder that stays unready may be on one.
         boolean mayHaveLostHolder = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
-                || pods.holds().stream()
-                        .anyMatch(hold ->
-                                withoutTraffic.contains(hold.pod()) && isOlder(hold.since(), UNREADY_GRACE_PERIOD, now));
+                || pods.leases().stream()
+                        .anyMatch(heldLease ->
+                                withoutTraffic.contains(heldLease.pod()) && isOlder(heldLease.since(), UNREADY_GRACE_PERIOD, now));
         // A marked standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys of
         // many locks for days.
         boolean needsPeriodicRecheck = mayHaveLostHolder
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
-                || pods.living().stream().anyMatch(isSuperseded.and(isLost.negate()));
-        return new Routing(targets, pods.living().stream().filter(isUnreachable).toList(), mayHaveLostHolder, needsPeriodicRecheck);
+                || pods.livePods().stream().anyMatch(isSuperseded.and(isLost.negate()));
+        return new Routing(targets, pods.livePods().stream().filter(isUnreachable).toList(), mayHaveLostHolder, needsPeriodicRecheck);
     }
 
     /**
@@ -113,13 +113,13 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
         if (!pods.isCampaigning(standby)) {
             return false;
         }
-        if (LockHolders.hasGate(pods.lock(), holder)) {
+        if (LockHolders.hasReadinessGate(pods.lock(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
             // A standby's report names only one holder. So with several holders, a standby also counts if it has
             // recently reported its start or a hand-over.
             Duration recently = spec.leaseDuration().plus(UNREADY_GRACE_PERIOD.multipliedBy(2));
-            return LockHolders.message(pods.lock(), standby).report().equals(follows)
+            return LockHolders.conditionMessage(pods.lock(), standby).report().equals(follows)
                     || (spec.holders() > 1
                             && LockHolders.condition(pods.lock(), standby)
                                     .map(PodCondition::getLastTransitionTime)

@@ -144,7 +144,7 @@ final class ShardMigration {
                         ? "the lock pauses until no pod owns one of its " + used + " shards, and then resumes with "
                                 + wanted
                         : countChangeMessage(used, wanted, resize.unconfirmedPods(), longest));
-        return haveOldLeasesExpired(lock, pods.living(), longest)
+        return haveOldLeasesExpired(lock, pods.livePods(), longest)
                 ? new LockLayout(nodes, wanted, Optional.empty(), lease)
                 : new LockLayout(nodes, used, Optional.of(change), longest, resize);
     }
@@ -167,15 +167,15 @@ final class ShardMigration {
             // Kubernetes has not deleted the Secret of the earlier lock yet, so new pods get its mode too.
             return LockMode.Shards.name().equals(file.get().get("mode")) == isSharded
                     ? Optional.empty()
-                    : Optional.of(pods.living());
+                    : Optional.of(pods.livePods());
         }
         boolean hasWaited = Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> status.conditions().stream())
                 .anyMatch(condition -> condition.getReason().equals(REASON_MODE_CHANGING));
         // The lock has had no configuration while it waited, so any sidecar that has run uses the configuration of the
         // earlier lock.
-        List<Pod> old = pods.living().stream()
-                .filter(pod -> (hasWaited && LockHolders.hasRunSidecar(pod))
+        List<Pod> old = pods.livePods().stream()
+                .filter(pod -> (hasWaited && LockHolders.hasSidecarEverRun(pod))
                         || (isOlderThanLock(pod, lock) && shardCountOf(pods.lock(), pod).isPresent() != isSharded))
                 .toList();
         return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
@@ -188,8 +188,8 @@ final class ShardMigration {
     private static int inferShardCountInUse(DistributedLock lock, int wanted, LockHolders pods) {
         Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
-                .filter(_ -> pods.living().stream().anyMatch(LockHolders::hasRunSidecar));
-        Stream<Integer> noted = pods.living().stream()
+                .filter(_ -> pods.livePods().stream().anyMatch(LockHolders::hasSidecarEverRun));
+        Stream<Integer> noted = pods.livePods().stream()
                 .filter(pod -> isOlderThanLock(pod, lock))
                 .flatMap(pod -> shardCountOf(pods.lock(), pod).stream());
         return Stream.concat(Stream.concat(reportedShardCounts(pods), shown.stream()), noted)
@@ -199,8 +199,8 @@ final class ShardMigration {
     }
 
     private static Stream<Integer> reportedShardCounts(LockHolders pods) {
-        return pods.living().stream()
-                .flatMap(pod -> ShardClaims.report(pods.lock(), pod).stream())
+        return pods.livePods().stream()
+                .flatMap(pod -> ShardClaims.shardReport(pods.lock(), pod).stream())
                 .map(ShardReport::of)
                 .filter(count -> count <= LockFile.MOST_SHARDS)
                 .sorted();
@@ -212,7 +212,7 @@ final class ShardMigration {
      */
     private static Optional<Integer> shardCountOf(String lock, Pod pod) {
         String notes = pod.getMetadata().getAnnotations().getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, "");
-        return ShardClaims.report(lock, pod)
+        return ShardClaims.shardReport(lock, pod)
                 .map(ShardReport::of)
                 .or(() -> Stream.of(notes.split(",", -1))
                         .filter(note -> note.startsWith(lock + '='))
@@ -234,8 +234,8 @@ final class ShardMigration {
     private static boolean mayHaveOtherLeaseDurations(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
         return (wasEdited && file.isPresent())
-                || pods.living().stream()
-                        .anyMatch(pod -> LockHolders.hasRunSidecar(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
+                || pods.livePods().stream()
+                        .anyMatch(pod -> LockHolders.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
     }
 
     private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, LockNodes nodes) {
@@ -262,8 +262,8 @@ final class ShardMigration {
      * still have received the old count.
      */
     private static Optional<Waiting> checkForMismatchedPods(int count, LockHolders pods) {
-        List<Pod> strays = pods.living().stream()
-                .filter(pod -> ShardClaims.report(pods.lock(), pod)
+        List<Pod> strays = pods.livePods().stream()
+                .filter(pod -> ShardClaims.shardReport(pods.lock(), pod)
                         .filter(report -> report.of() != count)
                         .isPresent())
                 .toList();

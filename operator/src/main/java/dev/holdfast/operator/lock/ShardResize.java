@@ -27,17 +27,17 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
     static final ShardResize NONE = new ShardResize(0, List.of(), false);
 
     static ShardResize of(int newShardCount, LockHolders pods) {
-        if (pods.living().stream().noneMatch(pod -> hasConfirmedShardCount(newShardCount, pods.lock(), pod))) {
-            return new ShardResize(newShardCount, pods.living(), false);
+        if (pods.livePods().stream().noneMatch(pod -> hasConfirmedShardCount(newShardCount, pods.lock(), pod))) {
+            return new ShardResize(newShardCount, pods.livePods(), false);
         }
-        List<Pod> unconfirmedPods = pods.living().stream()
+        List<Pod> unconfirmedPods = pods.livePods().stream()
                 .filter(pod -> mustConfirm(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
                 .toList();
         return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }
 
     static boolean hasConfirmedShardCount(int newShardCount, String lock, Pod pod) {
-        return newShardCount > 0 && LockHolders.message(lock, pod).nextShards() == newShardCount;
+        return newShardCount > 0 && LockHolders.conditionMessage(lock, pod).nextShards() == newShardCount;
     }
 
     /**

@@ -29,13 +29,13 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
 
     @Override
     public List<Holder> holders() {
-        return pods.holds().stream()
-                .map(hold -> new Holder(
-                        hold.pod().getMetadata().getName(),
-                        hold.pod().getMetadata().getUid(),
-                        hold.slot(),
-                        hold.token(),
-                        hold.since()))
+        return pods.leases().stream()
+                .map(heldLease -> new Holder(
+                        heldLease.pod().getMetadata().getName(),
+                        heldLease.pod().getMetadata().getUid(),
+                        heldLease.slot(),
+                        heldLease.token(),
+                        heldLease.since()))
                 .toList();
     }
 
@@ -95,15 +95,15 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
             return;
         }
         String message = "no pod owns " + (owners.isEmpty() ? "any shard" : formatShardNumbers(free) + " of " + count);
-        int candidates = pods.candidates();
-        if (!pods.notReporting().isEmpty()) {
+        int candidates = pods.candidateCount();
+        if (!pods.podsWithStaleReports().isEmpty()) {
             message += ", as far as the pods report; see the condition Degraded";
         } else if (lock.getSpec().suspends()) {
             message += ", because the lock has spec.suspend";
         } else if (division.resize().requiresPause()) {
             message += ", because the number of shards changes";
         } else if (candidates == 0) {
-            message += "; " + pods.howToGetCandidates();
+            message += "; " + pods.noCandidatesAdvice();
         } else if (owners.isEmpty()) {
             message += "; a pod gets shards only while its application asks for them; candidates: " + candidates;
         }
@@ -112,10 +112,10 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
 
     @Override
     public String readyMessageSuffix() {
-        int idle = pods.candidates() - shards();
+        int idle = pods.candidateCount() - shards();
         return idle <= 0
                 ? ""
-                : "; " + pods.candidates() + " pods share " + shards() + " shards, so at least " + idle
+                : "; " + pods.candidateCount() + " pods share " + shards() + " shards, so at least " + idle
                         + " of them get none; raise spec.shards, or run fewer pods";
     }
 

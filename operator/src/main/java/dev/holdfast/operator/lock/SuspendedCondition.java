@@ -5,7 +5,7 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
 import dev.holdfast.operator.nodeset.redis.NodeBars.RunningLease;
@@ -51,7 +51,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         List<RunningLease> leases = finding.map(Finding::leases).orElse(List.of());
         List<String> holders = Stream.concat(
                         leases.stream().map(RunningLease::pod),
-                        pods.pods().stream().map(pod -> pod.getMetadata().getName()))
+                        pods.holderPods().stream().map(pod -> pod.getMetadata().getName()))
                 .distinct()
                 .sorted()
                 .toList();
@@ -65,7 +65,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         Finding found = finding.get();
         // Redis nodes that are unresponsive or in quarantine grant nothing, so only a holder disproves a confirmed
         // pause.
-        boolean isUndisputed = leases.isEmpty() && pods.holds().stream().allMatch(hold -> hasLeaseEnded(hold, found));
+        boolean isUndisputed = leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
         if (wasConfirmed ? isUndisputed : found.isBarred() && holders.isEmpty()) {
             return CONFIRMED;
         }
@@ -106,8 +106,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * Whether the Redis nodes prove that a reported lease has ended. A frozen pod, for example, keeps reporting its
      * lease.
      */
-    static boolean hasLeaseEnded(Hold hold, Finding finding) {
-        return finding.isBarred() && hold.token() <= finding.greatestToken();
+    static boolean hasLeaseEnded(HeldLease heldLease, Finding finding) {
+        return finding.isBarred() && heldLease.token() <= finding.greatestToken();
     }
 
     /**
@@ -116,7 +116,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      */
     static boolean mustKeepLocks(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();
-        return !LockHolders.isOver(pod)
+        return !LockHolders.isTerminated(pod)
                 && Start.WhenHeld.name().equals(annotations.get(PodContract.START_ANNOTATION))
                 && !PodContract.STOP_ON_LOSS.equals(annotations.get(PodContract.ON_LOST_ANNOTATION));
     }

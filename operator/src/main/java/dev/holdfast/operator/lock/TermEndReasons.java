@@ -11,7 +11,7 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.handover.HandoverCause;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
@@ -70,22 +70,22 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /** Whether the lock's history says that Redis has shown the end of this lease. */
-    static boolean wasContradicted(DistributedLock lock, Hold hold) {
+    static boolean wasContradicted(DistributedLock lock, HeldLease heldLease) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.history()))
                 .flatMap(List::stream)
-                .anyMatch(term -> Objects.equals(CONTRADICTED_BY_REDIS.message, term.message()) && isLeaseOfTerm(hold, term));
+                .anyMatch(term -> Objects.equals(CONTRADICTED_BY_REDIS.message, term.message()) && isLeaseOfTerm(heldLease, term));
     }
 
     /** Whether Redis has shown the end of a term that its pod still reports. */
     boolean isContradicted(Turn term) {
-        return pods.contradicted().stream().anyMatch(hold -> isLeaseOfTerm(hold, term));
+        return pods.contradictedLeases().stream().anyMatch(heldLease -> isLeaseOfTerm(heldLease, term));
     }
 
-    private static boolean isLeaseOfTerm(Hold hold, Turn term) {
-        return hold.token() == term.fencingToken()
-                && hold.slot() == LockHistory.slotOrZero(term.slot())
-                && hold.pod().getMetadata().getName().equals(term.pod());
+    private static boolean isLeaseOfTerm(HeldLease heldLease, Turn term) {
+        return heldLease.token() == term.fencingToken()
+                && heldLease.slot() == LockHistory.slotOrZero(term.slot())
+                && heldLease.pod().getMetadata().getName().equals(term.pod());
     }
 
     /**
@@ -107,7 +107,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
         }
-        if (isContradicted(term) || pod.filter(pods::isWithdrawn).isPresent()) {
+        if (isContradicted(term) || pod.filter(pods::isClaimWithdrawn).isPresent()) {
             return CONTRADICTED_BY_REDIS.applyTo(term, until);
         }
         Optional<EndReason> requested = pod.flatMap(it -> reasonFromRequest(it, term));
@@ -155,7 +155,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                     until.minus(spec.leaseDuration()).minus(TIMESTAMP_TOLERANCE).toString();
             return !now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
                     ? SHARD_RELEASED
-                    : LockHolders.hasSidecarEndedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
+                    : LockHolders.hasSidecarExitedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
         }
         Optional<PodCondition> report = notHeldReport(pod);
         Cause cause = report.flatMap(
@@ -169,8 +169,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (cause == Cause.STOPPING && isReported) {
             return reasonFromRequest(pod, term).orElse(new EndReason("Released", "its pod or its sidecar ended"));
         }
-        if (LockHolders.isOver(pod)
-                || LockHolders.hasSidecarEndedSince(reportedSince, pod)
+        if (LockHolders.isTerminated(pod)
+                || LockHolders.hasSidecarExitedSince(reportedSince, pod)
                 || cause == Cause.STARTING) {
             return SIDECAR_CRASHED;
         }
@@ -216,7 +216,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private boolean keepsOnlyOtherShards(Pod pod, Turn term) {
-        return ShardClaims.report(pods.lock(), pod)
+        return ShardClaims.shardReport(pods.lock(), pod)
                 .filter(report -> report.shards().stream()
                         .noneMatch(owned ->
                                 owned.shard() == LockHistory.slotOrZero(term.slot()) && owned.token() == term.fencingToken()))

@@ -75,21 +75,21 @@ final class TrafficRouter {
             BiConsumer<LockHolders, List<Pod>> expose) {
         LockHolders pods = cached;
         Routing routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
-        boolean routesByRedis = !cached.renewing().isEmpty();
+        boolean routesByRedis = !cached.renewingUnreportedHolders().isEmpty();
         boolean readsFirst = routesByRedis || routing.mayHaveLostHolder();
         if (!readsFirst) {
             expose.accept(pods, routing.targetPods());
         }
         try {
             if (readsFirst || !routing.unreachablePods().isEmpty()) {
-                pods = reads.pods(cached);
+                pods = reads.readPods(cached);
                 routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
             }
             if (readsFirst) {
                 expose.accept(pods, routing.targetPods());
             }
             if (routing.mayHaveLostHolder()) {
-                routing = Routing.decide(lock.getSpec(), pods, reads.lostNodes(pods.living()), now);
+                routing = Routing.decide(lock.getSpec(), pods, reads.findLostKubernetesNodes(pods.livePods()), now);
             }
         } catch (KubernetesClientException e) {
             log.atWarn()
@@ -102,7 +102,7 @@ final class TrafficRouter {
             return Optional.of(RECHECK_INTERVAL);
         }
         boolean isRecovering =
-                syncMarks(lock.getMetadata().getUid(), marker, routing, pods.living().size());
+                syncMarks(lock.getMetadata().getUid(), marker, routing, pods.livePods().size());
         return routing.needsPeriodicRecheck() || isRecovering ? Optional.of(RECHECK_INTERVAL) : Optional.empty();
     }
 

@@ -76,7 +76,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     }
 
     private Optional<Duration> triggerRefresh(LockHolders pods, Predicate<Pod> isBehind, long generation) {
-        List<Pod> behind = pods.living().stream()
+        List<Pod> behind = pods.livePods().stream()
                 .filter(isBehind.or(pod -> mayBeUnableToReport(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(BATCH_SIZE)

@@ -92,7 +92,7 @@ final class WaitingPodNotifier {
     boolean notifyWaitingPods(DistributedLock lock, LockHolders holders) {
         long now = nanoClock.getAsLong();
         List<Pod> waiting =
-                holders.living().stream().filter(pod -> isWaitingToStart(pod, holders)).toList();
+                holders.livePods().stream().filter(pod -> isWaitingToStart(pod, holders)).toList();
         boolean isSuspended = lock.getSpec().suspends();
         String message = isSuspended
                 ? "waits for lock " + holders.lock() + ", which is suspended; remove its spec.suspend to resume"
@@ -110,7 +110,7 @@ final class WaitingPodNotifier {
         forgetDeletedLocks(now);
         Set<String> uids = waiting.stream().map(WaitingPodNotifier::uid).collect(Collectors.toSet());
         state.sentEvents.keySet().retainAll(uids);
-        if (holders.holds().isEmpty() && !isSuspended) {
+        if (holders.leases().isEmpty() && !isSuspended) {
             return true;
         }
         if (now - state.windowStartNanos >= RATE_LIMIT_WINDOW.toNanos()) {
@@ -155,19 +155,19 @@ final class WaitingPodNotifier {
 
     private static boolean isStatusCurrent(DistributedLock lock, LockHolders holders) {
         DistributedLockStatus status = lock.getStatus();
-        if (status == null || status.candidates() != holders.candidates()) {
+        if (status == null || status.candidates() != holders.candidateCount()) {
             return false;
         }
         List<DistributedLockStatus.Holder> shown = Objects.requireNonNullElse(status.holders(), List.of());
         return shown.stream()
                 .map(DistributedLockStatus.Holder::uid)
                 .toList()
-                .equals(holders.pods().stream().map(WaitingPodNotifier::uid).toList());
+                .equals(holders.holderPods().stream().map(WaitingPodNotifier::uid).toList());
     }
 
     private static String message(LockHolders holders) {
-        int count = holders.holds().size();
-        String names = holders.pods().stream()
+        int count = holders.leases().size();
+        String names = holders.holderPods().stream()
                 .limit(MAX_LISTED_PODS)
                 .map(pod -> pod.getMetadata().getName())
                 .collect(joining(", "));

@@ -52,13 +52,13 @@ class ClaimTrackerTest {
         lease = Duration.ofSeconds(seconds);
         for (int token = 1; token <= 8; token++) {
             hold("a", token, 0);
-            assertThat(pass(lease.multipliedBy(token).dividedBy(8)).holds()).hasSize(1);
+            assertThat(pass(lease.multipliedBy(token).dividedBy(8)).leases()).hasSize(1);
             endedTokens.add((long) token);
 
             LockHolders later = pass(lease.multipliedBy(2));
 
-            assertThat(later.holds()).isEmpty();
-            assertThat(later.notReporting()).containsExactly("a");
+            assertThat(later.leases()).isEmpty();
+            assertThat(later.podsWithStaleReports()).containsExactly("a");
         }
     }
 
@@ -73,7 +73,7 @@ class ClaimTrackerTest {
             endedTokens.add((long) token);
             holder = token % 2 == 1 ? "b" : "a";
 
-            assertThat(pass(Duration.ofSeconds(2)).notReporting()).isEmpty();
+            assertThat(pass(Duration.ofSeconds(2)).podsWithStaleReports()).isEmpty();
 
             report(old, "Campaigning", "follows");
             hold(holder, token + 1, 0);
@@ -85,9 +85,9 @@ class ClaimTrackerTest {
         hold("a", 100, 0);
         for (int round = 0; round < 3; round++) {
             endedTokens.add(100L);
-            assertThat(pass(Duration.ofSeconds(6)).holds()).hasSize(1);
+            assertThat(pass(Duration.ofSeconds(6)).leases()).hasSize(1);
             endedTokens.clear();
-            assertThat(pass(Duration.ofSeconds(6)).holds()).hasSize(1);
+            assertThat(pass(Duration.ofSeconds(6)).leases()).hasSize(1);
         }
     }
 
@@ -104,7 +104,7 @@ class ClaimTrackerTest {
         now += lease.toNanos();
         watch.completeRead(watch.beginRead(now), nodes, now);
 
-        assertThat(compare().holds()).hasSize(1);
+        assertThat(compare().leases()).hasSize(1);
     }
 
     @Test
@@ -115,13 +115,13 @@ class ClaimTrackerTest {
         hasQuorum = false;
         readings = 0;
 
-        assertThat(pass(Duration.ofMinutes(1)).holds()).hasSize(1);
+        assertThat(pass(Duration.ofMinutes(1)).leases()).hasSize(1);
         assertThat(readings).isBetween(12, 13);
 
         hasQuorum = true;
-        assertThat(pass(lease).holds()).isEmpty();
+        assertThat(pass(lease).leases()).isEmpty();
         hasQuorum = false;
-        assertThat(pass(Duration.ofMinutes(1)).holds()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).leases()).isEmpty();
     }
 
     @Test
@@ -130,13 +130,13 @@ class ClaimTrackerTest {
         hold("b", 90, 1);
         endedTokens.add(90L);
 
-        assertThat(pass(lease.multipliedBy(2)).holds())
-                .extracting(LockHolders.Hold::token)
+        assertThat(pass(lease.multipliedBy(2)).leases())
+                .extracting(LockHolders.HeldLease::token)
                 .containsExactly(100L);
 
         hold("b", 110, 1);
-        assertThat(compare().holds()).hasSize(2);
-        assertThat(compare().notReporting()).isEmpty();
+        assertThat(compare().leases()).hasSize(2);
+        assertThat(compare().podsWithStaleReports()).isEmpty();
     }
 
     @Test
@@ -144,26 +144,26 @@ class ClaimTrackerTest {
         watch = watch(Optional.of("fra"), Set.of());
         report("b", "Campaigning", "follows pod a");
         holder = "b.dub";
-        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
 
         holder = "b.fra";
         LockHolders later = pass(lease.multipliedBy(2));
 
-        assertThat(later.notReporting()).containsExactly("b");
-        assertThat(later.holds()).isEmpty();
+        assertThat(later.podsWithStaleReports()).containsExactly("b");
+        assertThat(later.leases()).isEmpty();
         hold("b", 200, 0);
-        assertThat(compare().notReporting()).isEmpty();
+        assertThat(compare().podsWithStaleReports()).isEmpty();
     }
 
     @Test
     void holderThatHasCrashedOrHandsOverIsNotSilent() {
         holder = "a";
         report("a", "NotHeld", "unhealthy: hands over");
-        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
 
         report("a", "Superseded", "the sidecar has ended");
         renews = false;
-        assertThat(pass(Duration.ofMinutes(1)).notReporting()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
     }
 
     @Test
@@ -172,11 +172,11 @@ class ClaimTrackerTest {
         report("b", "Campaigning", "follows pod a");
         holder = "b";
 
-        assertThat(compare().notReporting()).containsExactly("b");
-        assertThat(pass(Duration.ofSeconds(1)).notReporting()).containsExactly("b");
+        assertThat(compare().podsWithStaleReports()).containsExactly("b");
+        assertThat(pass(Duration.ofSeconds(1)).podsWithStaleReports()).containsExactly("b");
 
         holder = "";
-        assertThat(pass(lease).notReporting()).isEmpty();
+        assertThat(pass(lease).podsWithStaleReports()).isEmpty();
     }
 
     @ParameterizedTest
@@ -184,14 +184,14 @@ class ClaimTrackerTest {
     void podCountsAsRenewingOnlyForALeaseAfterTheLastRenewalThatWasSeen(boolean hasCrashed) {
         report("b", "Campaigning", "follows pod a");
         holder = "b";
-        assertThat(pass(lease.multipliedBy(2)).renewing()).containsExactly("b");
+        assertThat(pass(lease.multipliedBy(2)).renewingUnreportedHolders()).containsExactly("b");
 
         renews = !hasCrashed;
         hasQuorum = hasCrashed;
         LockHolders later = pass(lease.plus(lease.dividedBy(2)).plus(TICK));
 
-        assertThat(later.renewing()).isEmpty();
-        assertThat(later.notReporting()).containsExactly("b");
+        assertThat(later.renewingUnreportedHolders()).isEmpty();
+        assertThat(later.podsWithStaleReports()).containsExactly("b");
     }
 
     @Test
@@ -200,11 +200,11 @@ class ClaimTrackerTest {
         report("b", "Superseded", "Redis shows that its lease has ended");
         holder = "b";
         renews = false;
-        assertThat(compare().renewing()).isEmpty();
-        assertThat(pass(Duration.ofMinutes(1)).renewing()).isEmpty();
+        assertThat(compare().renewingUnreportedHolders()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).renewingUnreportedHolders()).isEmpty();
 
         renews = true;
-        assertThat(pass(lease).renewing()).containsExactly("b");
+        assertThat(pass(lease).renewingUnreportedHolders()).containsExactly("b");
     }
 
     @ParameterizedTest
@@ -215,8 +215,8 @@ class ClaimTrackerTest {
         holder = "b";
         renews = isRenewed;
 
-        assertThat(pass(lease.minus(TICK)).renewing()).containsExactly("b");
-        assertThat(pass(TICK).renewing().contains("b")).isEqualTo(isRenewed);
+        assertThat(pass(lease.minus(TICK)).renewingUnreportedHolders()).containsExactly("b");
+        assertThat(pass(TICK).renewingUnreportedHolders().contains("b")).isEqualTo(isRenewed);
     }
 
     private static ClaimTracker watch(Optional<String> cluster, Set<String> silent) {

@@ -162,7 +162,7 @@ class LockHistoryTest {
             }
             List<Turn> turns = fold();
             LockHolders.of("books", List.copyOf(pods.values()))
-                    .claims()
+                    .staleClaimants()
                     .forEach(claim -> report(claim.getMetadata().getName(), "False", "Superseded", ""));
 
             assertThat(turns.stream()
@@ -213,14 +213,14 @@ class LockHistoryTest {
 
     private List<Turn> fold() {
         LockHolders present = LockHolders.of("books", List.copyOf(pods.values()))
-                .contradictedBy(hold -> hold.token() == contradicted, Set.of(), Set.of());
-        List<Holder> holders = present.holds().stream()
-                .map(hold -> new Holder(
-                        hold.pod().getMetadata().getName(),
-                        hold.pod().getMetadata().getUid(),
-                        spec.holders() > 1 ? hold.slot() : null,
-                        hold.token(),
-                        hold.since()))
+                .contradictedBy(heldLease -> heldLease.token() == contradicted, Set.of(), Set.of());
+        List<Holder> holders = present.leases().stream()
+                .map(heldLease -> new Holder(
+                        heldLease.pod().getMetadata().getName(),
+                        heldLease.pod().getMetadata().getUid(),
+                        spec.holders() > 1 ? heldLease.slot() : null,
+                        heldLease.token(),
+                        heldLease.since()))
                 .toList();
         history = LockHistory.next(history, known, holders, new TermEndReasons(spec, present, now));
         known = holders;

@@ -116,7 +116,7 @@ class OutageTest {
     @Test
     void aCrashingContainerAloneIsNoAlarm() {
         LockHolders pods = pods("holds");
-        pods.pods()
+        pods.holderPods()
                 .getFirst()
                 .getStatus()
                 .setContainerStatuses(List.of(Serialization.unmarshal(

@@ -21,13 +21,13 @@ class ReleasedReportsTest {
     void claimThatTheHistoryRecordsAsContradictedDoesNotCount() {
         LockHolders pods = LockHolders.of("web", List.of(pod("stale-claim")));
 
-        assertThat(pods.holds()).hasSize(1);
-        assertThat(ClaimVerifier.applyRecordedResults(lock, pods).holds()).isEmpty();
+        assertThat(pods.leases()).hasSize(1);
+        assertThat(ClaimVerifier.applyRecordedResults(lock, pods).leases()).isEmpty();
     }
 
     @Test
     void podWithAWithdrawnClaimStillNeedsARestart() {
-        assertThat(LockHolders.of("web", List.of(pod("withdrawn-claim"))).notReporting())
+        assertThat(LockHolders.of("web", List.of(pod("withdrawn-claim"))).podsWithStaleReports())
                 .containsExactly("web-1");
     }
 
@@ -45,7 +45,7 @@ class ReleasedReportsTest {
 
     @Test
     void podWithoutAQuorumSaysWhatItHasSeen() {
-        assertThat(LockHolders.message("solo", pod("without-quorum")).connectionFailure())
+        assertThat(LockHolders.conditionMessage("solo", pod("without-quorum")).connectionFailure())
                 .hasValue(ConnectionFailure.CONNECTION_REFUSED);
     }
 

@@ -11,7 +11,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import io.fabric8.kubernetes.api.model.ContainerStateBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -51,15 +51,15 @@ class ShardClaimsTest {
 
             LockHolders owners = ShardClaims.of(lock, 64, pods);
 
-            assertThat(owners.holds().stream().map(hold -> Map.entry(hold.slot(), hold.token())))
+            assertThat(owners.leases().stream().map(heldLease -> Map.entry(heldLease.slot(), heldLease.token())))
                     .as("seed %d", seed)
                     .containsExactlyElementsOf(greatest.entrySet());
-            assertThat(owners.claims())
+            assertThat(owners.staleClaimants())
                     .containsExactlyElementsOf(pods.stream()
-                            .filter(pod -> !owners.pods().contains(pod))
+                            .filter(pod -> !owners.holderPods().contains(pod))
                             .toList());
             Collections.shuffle(pods, random);
-            assertThat(ShardClaims.of(lock, 64, pods).holds()).isEqualTo(owners.holds());
+            assertThat(ShardClaims.of(lock, 64, pods).leases()).isEqualTo(owners.leases());
         }
     }
 
@@ -67,8 +67,8 @@ class ShardClaimsTest {
     void aPodWithAnotherNumberNeitherOwnsNorIsCorrected() {
         LockHolders owners = ShardClaims.of(lock, 16, List.of(pod("a", 1, 0, 3)));
 
-        assertThat(owners.holds()).isEmpty();
-        assertThat(owners.claims()).isEmpty();
+        assertThat(owners.leases()).isEmpty();
+        assertThat(owners.staleClaimants()).isEmpty();
     }
 
     @Test
@@ -76,7 +76,7 @@ class ShardClaimsTest {
         Pod copy = pod("a", 1, 0, 3);
         copy.getStatus().setConditions(List.of());
 
-        assertThat(ShardClaims.of(lock, 64, List.of(copy)).holds()).isEmpty();
+        assertThat(ShardClaims.of(lock, 64, List.of(copy)).leases()).isEmpty();
     }
 
     @Test
@@ -86,8 +86,8 @@ class ShardClaimsTest {
 
         LockHolders owners = ShardClaims.of(lock, 64, List.of(stale, fresh));
 
-        assertThat(owners.holds()).extracting(Hold::slot).containsExactly(4);
-        assertThat(owners.claims()).containsExactly(stale);
+        assertThat(owners.leases()).extracting(HeldLease::slot).containsExactly(4);
+        assertThat(owners.staleClaimants()).containsExactly(stale);
     }
 
     @Test
@@ -124,13 +124,13 @@ class ShardClaimsTest {
 
     private void see(int second, Pod... pods) {
         LockHolders owners = ShardClaims.of(lock, 64, List.of(pods));
-        List<Holder> holders = owners.holds().stream()
-                .map(hold -> new Holder(
-                        hold.pod().getMetadata().getName(),
-                        hold.pod().getMetadata().getUid(),
-                        hold.slot(),
-                        hold.token(),
-                        hold.since()))
+        List<Holder> holders = owners.leases().stream()
+                .map(heldLease -> new Holder(
+                        heldLease.pod().getMetadata().getName(),
+                        heldLease.pod().getMetadata().getUid(),
+                        heldLease.slot(),
+                        heldLease.token(),
+                        heldLease.since()))
                 .toList();
         history = LockHistory.next(
                 history, known, holders, new TermEndReasons(lock.getSpec(), owners, START.plusSeconds(second)));

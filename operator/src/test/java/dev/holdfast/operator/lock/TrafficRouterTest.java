@@ -44,7 +44,7 @@ class TrafficRouterTest {
     private final TrafficRouter trafficRouter = new TrafficRouter(
             new LiveReads(null) {
                 @Override
-                protected Optional<Pod> pod(Pod cached) {
+                protected Optional<Pod> readPod(Pod cached) {
                     reads++;
                     if (inApiServer.equals(UNREADABLE)) {
                         throw new KubernetesClientException("etcd does not respond");
@@ -55,7 +55,7 @@ class TrafficRouterTest {
                 }
 
                 @Override
-                public Optional<Node> node(String name) {
+                public Optional<Node> readKubernetesNode(String name) {
                     return Optional.of(Serialization.unmarshal(
                             "status: {conditions: [{type: Ready, status: '%s'}]}"
                                     .formatted(name.equals("lost") ? "Unknown" : "True"),

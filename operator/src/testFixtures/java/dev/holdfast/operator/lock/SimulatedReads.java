@@ -25,7 +25,7 @@ final class SimulatedReads extends LiveReads {
     }
 
     @Override
-    public Optional<DistributedLock> lock(DistributedLock cached) {
+    public Optional<DistributedLock> readLock(DistributedLock cached) {
         return read(
                 world.bug() == PlantedBug.READS_FROM_CACHE
                         ? cached
@@ -33,7 +33,7 @@ final class SimulatedReads extends LiveReads {
     }
 
     @Override
-    protected Optional<Pod> pod(Pod cached) {
+    protected Optional<Pod> readPod(Pod cached) {
         return read(
                 world.bug() == PlantedBug.READS_FROM_CACHE
                         ? cached
@@ -41,7 +41,7 @@ final class SimulatedReads extends LiveReads {
     }
 
     @Override
-    public Optional<Node> node(String name) {
+    public Optional<Node> readKubernetesNode(String name) {
         boolean isLost = world.api().lostNodes.contains(name);
         return read(new NodeBuilder()
                 .withNewStatus()

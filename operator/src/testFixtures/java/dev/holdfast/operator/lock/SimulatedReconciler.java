@@ -116,7 +116,7 @@ final class SimulatedReconciler {
                 lock,
                 holders,
                 Optional.of(marker).filter(_ -> hasQuorum),
-                holders.isChangingHands(lock, world.time().instant()));
+                holders.isHandoverInProgress(lock, world.time().instant()));
         handOverAndWriteStatus(lock, holders);
     }
 
@@ -152,13 +152,13 @@ final class SimulatedReconciler {
             claims = new ClaimTracker(
                     NODES,
                     DegradedCondition.podsListedAsNotReporting(lock),
-                    rest.renewing(),
+                    rest.renewingUnreportedHolders(),
                     world.time().nanos());
         }
         LockHolders checked = claims.compare(
                 rest, lock.getSpec().leaseDuration(), lock.getSpec().holders());
         return world.bug() == PlantedBug.NO_ROUTE_BY_REDIS
-                ? checked.contradictedBy(_ -> false, checked.silent(), Set.of())
+                ? checked.contradictedBy(_ -> false, checked.unreportedHolders(), Set.of())
                 : checked;
     }
 
@@ -166,14 +166,14 @@ final class SimulatedReconciler {
             DistributedLock lock, LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandingOver) {
         trafficRouter.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
                     if (isHandingOver && targets.isEmpty()) {
-                        requeue(LockHolders.HANDOVER);
+                        requeue(LockHolders.HANDOVER_GRACE_PERIOD);
                     } else {
                         writes.expose(pods, targets);
                     }
                 })
                 .ifPresent(this::requeue);
         if (world.bug() == PlantedBug.MARKS_SILENT_HOLDER && world.schedule().exposed() != Exposure.NONE) {
-            holders.renewing().stream().sorted().forEach(pod -> mark(pod, POLL_INTERVAL));
+            holders.renewingUnreportedHolders().stream().sorted().forEach(pod -> mark(pod, POLL_INTERVAL));
         }
     }
 
@@ -191,7 +191,7 @@ final class SimulatedReconciler {
         syncedVersion = caches.podsVersion;
         LockHolders holders = ClaimVerifier.applyRecordedResults(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
-        if (!holders.holds().isEmpty()) {
+        if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     caches.lock.getSpec(), holders, Set.of(), world.time().instant());
             writes.expose(holders, routing.targetPods());

@@ -27,8 +27,8 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
     static final String NO_QUORUM = "NoQuorum";
 
     void withdrawClaims(LockHolders holders) {
-        holders.claims().forEach(pod -> withdraw(pod, "superseded"));
-        holders.contradictedInFull().forEach(pod -> withdraw(pod, WithdrawalMessages.CONTRADICTED));
+        holders.staleClaimants().forEach(pod -> withdraw(pod, "superseded"));
+        holders.fullyContradictedPods().forEach(pod -> withdraw(pod, WithdrawalMessages.CONTRADICTED));
     }
 
     private void withdraw(Pod cached, String message) {
@@ -42,7 +42,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
             pod.getMetadata().getAnnotations().remove(PodContract.fencingTokenAnnotation(LOCK));
             SimulatedApi.setCondition(
                     pod, SimulatedApi.CONDITION_TYPE, false, ConditionReasons.SUPERSEDED, message, world.now());
-            if (LockHolders.hasGate(LOCK, pod)) {
+            if (LockHolders.hasReadinessGate(LOCK, pod)) {
                 SimulatedApi.setCondition(pod, "Ready", false, "ReadinessGatesNotReady", "", world.now());
             }
         });
@@ -58,7 +58,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
             world.api().writeEndpoints(endpoints);
             caches.endpoints = endpoints;
         }
-        for (Pod pod : pods.all()) {
+        for (Pod pod : pods.allPods()) {
             boolean isTarget = targets.contains(pod);
             if (SimulatedApi.hasHolderLabel(pod) != isTarget) {
                 world.api()
@@ -88,15 +88,15 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         Conditions conditions = new Conditions(
                         before.map(DistributedLockStatus::conditions).orElse(List.of()), 1, world.time())
                 .set("Ready", hasQuorum, hasQuorum ? "Ready" : NO_QUORUM, "")
-                .set("Held", !pods.holds().isEmpty(), "Held", "");
+                .set("Held", !pods.leases().isEmpty(), "Held", "");
         degraded.ifPresent(it -> it.addTo(conditions));
-        List<Holder> holders = pods.holds().stream()
-                .map(hold -> new Holder(
-                        Routing.podName(hold.pod()),
-                        hold.pod().getMetadata().getUid(),
-                        hold.slot(),
-                        hold.token(),
-                        hold.since(),
+        List<Holder> holders = pods.leases().stream()
+                .map(heldLease -> new Holder(
+                        Routing.podName(heldLease.pod()),
+                        heldLease.pod().getMetadata().getUid(),
+                        heldLease.slot(),
+                        heldLease.token(),
+                        heldLease.since(),
                         null))
                 .toList();
         var history = LockHistory.next(

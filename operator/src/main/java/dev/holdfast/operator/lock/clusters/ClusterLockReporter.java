@@ -56,7 +56,7 @@ public record ClusterLockReporter(
         // Start from the pods, because they keep running after their lock is deleted.
         podsByLock.forEach((lock, its) -> notes.put(
                 lock,
-                LockHolders.of(lock, its).livingOnAnother(name).findAny().isPresent()
+                LockHolders.of(lock, its).livePodsOnOtherNodeSet(name).findAny().isPresent()
                         ? new ClusterLockReport.OnOtherNodes()
                         : new ClusterLockReport.NoLock()));
         locks.apply(set.getMetadata().getNamespace()).forEach(lock -> {
@@ -76,16 +76,16 @@ public record ClusterLockReporter(
                 .orElse("");
         if (reason.equals(SharingRules.REASON_NODE_SET_NOT_NAMED)) {
             // The lock has no configuration, so only the pods of an earlier lock can run.
-            return pods.livingOnAnother(set).anyMatch(LockHolders::hasRunSidecar)
+            return pods.livePodsOnOtherNodeSet(set).anyMatch(LockHolders::hasSidecarEverRun)
                     ? new ClusterLockReport.OnOtherNodes()
                     : new ClusterLockReport.NoLock();
         }
         boolean isOutside = !set.equals(lock.getSpec().nodeSet())
                 || reason.equals(Waiting.NODE_SET_REPLACED)
-                || pods.livingOnAnother(set).findAny().isPresent();
+                || pods.livePodsOnOtherNodeSet(set).findAny().isPresent();
         return isOutside
                 ? new ClusterLockReport.OnOtherNodes()
-                : new ClusterLockReport.OnSharedSet(pods.candidates(), ClusterHandover.pendingRequest(lock));
+                : new ClusterLockReport.OnSharedSet(pods.candidateCount(), ClusterHandover.pendingRequest(lock));
     }
 
     @Override

@@ -41,7 +41,7 @@ public record CrossClusterStatus(
             Optional<LockNodes.Waiting> sharedSetNotNamed) {
         return new CrossClusterStatus(
                 cluster,
-                remoteLease(sharedLock).filter(_ -> pods.holds().isEmpty()).map(CrossClusterStatus::toStatusHolder),
+                remoteLease(sharedLock).filter(_ -> pods.leases().isEmpty()).map(CrossClusterStatus::toStatusHolder),
                 sharedLock.map(SharedLock::pausingElsewhere).orElse(List.of()),
                 cluster.map(_ -> sharedLock.map(it -> StandbyReadyCondition.of(lock, pods, it)).orElse(StandbyReadyCondition.UNKNOWN)),
                 ClusterHandover.next(lock, cluster.isPresent(), sharedLock),

@@ -60,7 +60,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
 
     private static int reportedCandidateCount(SharedLock sharedLock, String cluster, LockHolders pods) {
         if (cluster.equals(sharedLock.sharing().cluster())) {
-            return pods.candidates();
+            return pods.candidateCount();
         }
         return !sharedLock.silent().contains(cluster) && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
                 ? onSharedSet.candidates()

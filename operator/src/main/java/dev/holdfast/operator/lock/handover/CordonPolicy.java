@@ -1,6 +1,6 @@
 package dev.holdfast.operator.lock.handover;
 
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Instant;
 import java.util.stream.Stream;
 
@@ -13,7 +13,7 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         return cordonSettleTimes(succession);
     }
 

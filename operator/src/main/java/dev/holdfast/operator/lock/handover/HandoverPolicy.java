@@ -1,6 +1,6 @@
 package dev.holdfast.operator.lock.handover;
 
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Instant;
 import java.util.stream.Stream;
 
@@ -23,7 +23,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     boolean isBetter(Succession succession, RankedPod pod, RankedPod holder);
 
     /** The end times of this cause's delays. The pod may be named as successor once all of them have passed. */
-    Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod);
+    Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod);
 
     /**
      * Whether the pods' revisions must be read from the API server, because this cause may move the lock from the holder.
@@ -33,7 +33,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     boolean needsRevisions(Succession succession, RankedPod holder);
 
     /** Whether a better pod must not be named as successor, even after all delays have passed. */
-    default boolean isExcluded(Succession succession, Hold hold, RankedPod pod) {
+    default boolean isExcluded(Succession succession, HeldLease heldLease, RankedPod pod) {
         return false;
     }
 
@@ -59,7 +59,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     }
 
     /** Whether a hand-over for this cause records a {@link PodFailure} on the holder. */
-    default boolean countsAsHolderFailure(Succession succession, Hold hold) {
+    default boolean countsAsHolderFailure(Succession succession, HeldLease heldLease) {
         return false;
     }
 }

@@ -9,7 +9,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -77,7 +77,7 @@ public final class HandoverRequester {
     }
 
     private Revisions readRevisions(LockHolders pods, ApplyErrors errors) {
-        return errors.applyRequired("Pod", () -> Revisions.read(client, pods.living()))
+        return errors.applyRequired("Pod", () -> Revisions.read(client, pods.livePods()))
                 .orElse(Revisions.UNREADABLE);
     }
 
@@ -99,14 +99,14 @@ public final class HandoverRequester {
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
                 .filter(cordonState -> !cordonState.isCordoned()
-                        || reads.node(pod.getSpec().getNodeName())
+                        || reads.readKubernetesNode(pod.getSpec().getNodeName())
                                 .filter(node ->
                                         Boolean.TRUE.equals(node.getSpec().getUnschedulable()))
                                 .isPresent())
                 .orElse(CordonState.NONE);
-        return reads.lock(lock)
+        return reads.readLock(lock)
                 .map(current -> plan(
-                        current, withoutLostStandbys(reads.pods(cached.pods())), confirmedCordons, new ApplyErrors()));
+                        current, withoutLostStandbys(reads.readPods(cached.pods())), confirmedCordons, new ApplyErrors()));
     }
 
     /**
@@ -114,24 +114,24 @@ public final class HandoverRequester {
      * status of its Kubernetes node reveals the loss.
      */
     private LockHolders withoutLostStandbys(LockHolders pods) {
-        List<Pod> gated = pods.living().stream()
+        List<Pod> gated = pods.livePods().stream()
                 .filter(pod ->
-                        LockHolders.hasGate(pods.lock(), pod) && !pods.pods().contains(pod))
+                        LockHolders.hasReadinessGate(pods.lock(), pod) && !pods.holderPods().contains(pod))
                 .toList();
-        Set<String> lost = reads.lostNodes(gated);
-        List<Pod> rest = pods.living().stream()
+        Set<String> lost = reads.findLostKubernetesNodes(gated);
+        List<Pod> rest = pods.livePods().stream()
                 .filter(pod ->
                         !gated.contains(pod) || !lost.contains(pod.getSpec().getNodeName()))
                 .toList();
         return new LockHolders(
                 pods.lock(),
-                pods.holds(),
-                pods.claims(),
+                pods.leases(),
+                pods.staleClaimants(),
                 rest,
-                pods.all(),
-                pods.contradicted(),
-                pods.silent(),
-                pods.renewing());
+                pods.allPods(),
+                pods.contradictedLeases(),
+                pods.unreportedHolders(),
+                pods.renewingUnreportedHolders());
     }
 
     private static boolean isRequested(Succession succession, PlannedHandover plannedHandover) {
@@ -140,9 +140,9 @@ public final class HandoverRequester {
 
     /** The delay after which the plan must be recomputed even if no pod changes. */
     public Optional<Duration> requeueDelay(Succession succession) {
-        Stream<Instant> proven = succession.pods().holds().stream()
-                .filter(hold -> isOnProbation(succession, hold))
-                .map(hold -> succession.heldSince(hold).plus(Succession.STABILIZATION_PERIOD));
+        Stream<Instant> proven = succession.pods().leases().stream()
+                .filter(heldLease -> isOnProbation(succession, heldLease))
+                .map(heldLease -> succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
         Optional<Instant> eviction = succession.dueHandovers().stream()
                 .filter(plannedHandover -> RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover))
@@ -158,11 +158,11 @@ public final class HandoverRequester {
 
     private void request(DistributedLock lock, Succession succession, PlannedHandover plannedHandover) {
         String name = succession.pods().lock();
-        Hold hold = plannedHandover.hold();
+        HeldLease heldLease = plannedHandover.hold();
         ResignRequest request = plannedHandover.resignRequest();
         if (isRequested(succession, plannedHandover)) {
             if (RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover)) {
-                evictor.evictIfOverdue(lock, hold);
+                evictor.evictIfOverdue(lock, heldLease);
             }
             return;
         }
@@ -173,13 +173,13 @@ public final class HandoverRequester {
         }
         Optional<RankedPod> replaced = plannedHandover.replacedSuccessor();
         String why = replaced.map(pod -> pod.name() + " was named as successor, but cannot work")
-                .orElse(hold.pod().getMetadata().getName()
+                .orElse(heldLease.pod().getMetadata().getName()
                         + ' '
                         + plannedHandover.cause().eventPhrase());
         events.normal(
                 lock,
                 "HandOverRequested",
-                hold.token()
+                heldLease.token()
                         + replaced.map(pod -> '-' + pod.pod().getMetadata().getUid())
                                 .orElse(""),
                 why + "; the operator requests a hand-over to " + request.successor());
@@ -195,13 +195,13 @@ public final class HandoverRequester {
                 .podsWithExpiredFailure()
                 .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lock())));
         String annotation = Nomination.annotationName(pods.lock());
-        for (Hold hold : pods.holds()) {
-            if (isOnProbation(succession, hold)
-                    && !succession.heldSince(hold).plus(Succession.STABILIZATION_PERIOD).isAfter(succession.now())) {
-                patches.removeAnnotation(hold.pod(), annotation);
+        for (HeldLease heldLease : pods.leases()) {
+            if (isOnProbation(succession, heldLease)
+                    && !succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD).isAfter(succession.now())) {
+                patches.removeAnnotation(heldLease.pod(), annotation);
             }
         }
-        if (pods.holds().size() < lock.getSpec().holders()) {
+        if (pods.leases().size() < lock.getSpec().holders()) {
             return; // A named pod may be about to acquire the lock.
         }
         for (RankedPod pod : succession.rankedPods()) {
@@ -223,14 +223,14 @@ public final class HandoverRequester {
      * Whether the holder got the lock after a nomination that is still on record, because the holder has yet to prove
      * stable.
      */
-    private static boolean isOnProbation(Succession succession, Hold hold) {
-        return Nomination.of(succession.pods().lock(), hold.pod()).isPresent();
+    private static boolean isOnProbation(Succession succession, HeldLease heldLease) {
+        return Nomination.of(succession.pods().lock(), heldLease.pod()).isPresent();
     }
 
     private static boolean hasNominationFailed(Pod pod, Nomination named, LockHolders pods) {
         return pod.getMetadata().getDeletionTimestamp() == null
-                && pods.holds().stream()
-                        .noneMatch(hold ->
-                                hold.token() == named.token() || hold.pod().equals(pod));
+                && pods.leases().stream()
+                        .noneMatch(heldLease ->
+                                heldLease.token() == named.token() || heldLease.pod().equals(pod));
     }
 }

@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock.handover;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -15,7 +15,7 @@ import java.util.Optional;
  *
  * @param failedPod the pod on which to record a {@link PodFailure}: the holder, or the successor of an earlier request
  */
-record PlannedHandover(Hold hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failedPod) {
+record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failedPod) {
 
     record AnnotationPatch(Pod pod, Map<String, String> annotations) {}
 

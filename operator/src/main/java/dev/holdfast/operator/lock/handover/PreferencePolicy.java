@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock.handover;
 
 import static dev.holdfast.operator.lock.handover.Succession.STABILIZATION_PERIOD;
 
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Instant;
 import java.util.stream.Stream;
 
@@ -20,12 +20,12 @@ final class PreferencePolicy implements HandoverPolicy {
 
     /** Waits until cordons have settled, and until the pod's readiness and the holder's term have both been stable. */
     @Override
-    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.concat(
                 CordonPolicy.cordonSettleTimes(succession),
                 Stream.of(
                         pod.readySince().plus(STABILIZATION_PERIOD),
-                        succession.heldSince(hold).plus(STABILIZATION_PERIOD)));
+                        succession.heldSince(heldLease).plus(STABILIZATION_PERIOD)));
     }
 
     @Override

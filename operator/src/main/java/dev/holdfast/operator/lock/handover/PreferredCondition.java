@@ -6,7 +6,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -44,15 +44,15 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         if (succession.spec().preferred().isEmpty()) {
             return Optional.empty();
         }
-        List<Hold> holds = succession.pods().holds();
+        List<HeldLease> holds = succession.pods().leases();
         return Optional.of(
                 holds.isEmpty()
                         ? new PreferredCondition(REASON_NO_HOLDER, "no pod of this cluster holds the lock")
                         : of(succession, holds.getFirst()));
     }
 
-    private static PreferredCondition of(Succession succession, Hold hold) {
-        RankedPod holder = succession.holder(hold);
+    private static PreferredCondition of(Succession succession, HeldLease heldLease) {
+        RankedPod holder = succession.holder(heldLease);
         List<Map<String, String>> prefer = succession.spec().preferred();
         if (succession.rankedPods().stream().allMatch(pod -> pod.preferenceRank() == prefer.size())) {
             return new PreferredCondition("NoPodHasLabel", missingLabelsMessage(prefer));
@@ -60,7 +60,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         Optional<String> successor = succession.dueHandovers().stream()
                 .map(plannedHandover -> plannedHandover.successor().name())
                 .findFirst()
-                .or(() -> succession.pendingRequest(hold).map(ResignRequest::successor));
+                .or(() -> succession.pendingRequest(heldLease).map(ResignRequest::successor));
         List<RankedPod> better = succession.rankedPods().stream()
                 .filter(pod -> pod.preferenceRank() < holder.preferenceRank())
                 .toList();
@@ -75,10 +75,10 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     "MovingToBetterPod", holder.name() + " was asked to hand over to " + successor.orElseThrow());
         }
         return succession
-                .successorCandidates(hold, PREFERENCE)
+                .successorCandidates(heldLease, PREFERENCE)
                 .filter(_ -> !succession.spec().suspends())
-                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(hold, pod, PREFERENCE)))
-                .map(pod -> explainDelayedHandover(succession, hold, pod))
+                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(heldLease, pod, PREFERENCE)))
+                .map(pod -> explainDelayedHandover(succession, heldLease, pod))
                 .orElseGet(() -> explainIneligiblePod(succession, better.getFirst()));
     }
 
@@ -95,8 +95,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
     }
 
     /** Explains why the lock has not yet moved to a better pod that is able to take over. */
-    private static PreferredCondition explainDelayedHandover(Succession succession, Hold hold, RankedPod pod) {
-        RankedPod holder = succession.holder(hold);
+    private static PreferredCondition explainDelayedHandover(Succession succession, HeldLease heldLease, RankedPod pod) {
+        RankedPod holder = succession.holder(heldLease);
         Optional<String> bond = holder.whyHandoverIsHarmful();
         if (bond.isPresent()) {
             return new PreferredCondition(
@@ -114,7 +114,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         Instant ready = pod.readySince();
         // If the pod has restarted since its failed attempt, report that it is settling, unless its backoff ends later.
         Optional<Nomination> failure = succession
-                .failedNomination(hold, pod)
+                .failedNomination(heldLease, pod)
                 .filter(named -> !ready.isAfter(named.nominatedAt()) || named.backoffEnd().isAfter(ready.plus(STABILIZATION_PERIOD)))
                 .filter(named -> named.backoffEnd().isAfter(succession.now()));
         if (failure.isPresent()) {
@@ -123,7 +123,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     failure.get().failureMessage(pod.name()),
                     Optional.of(failure.get().backoffEnd()));
         }
-        Instant held = succession.heldSince(hold);
+        Instant held = succession.heldSince(heldLease);
         Instant since = held.isAfter(ready) ? held : ready;
         long minutes = Math.max(0, Duration.between(since, succession.now()).toMinutes());
         if (minutes >= STABILIZATION_PERIOD.toMinutes()) {

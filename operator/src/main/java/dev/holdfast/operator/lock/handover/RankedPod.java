@@ -4,7 +4,7 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Instant;
@@ -35,8 +35,8 @@ record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloa
         return pod.getMetadata().getName();
     }
 
-    boolean isHolderOf(Hold hold) {
-        return name().equals(hold.pod().getMetadata().getName());
+    boolean isHolderOf(HeldLease heldLease) {
+        return name().equals(heldLease.pod().getMetadata().getName());
     }
 
     boolean isCordoned() {
@@ -70,7 +70,7 @@ record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloa
             return Optional.of("all its workers have ended or are silent");
         }
         // With WhenHeld, the containers may be down only because the pod lacks the lock.
-        if (!startsWhenHeld() && LockHolders.message(lock, pod).has(Flag.FAILING)) {
+        if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
         return wouldYield ? Optional.of("its application has never asked for the lock") : Optional.empty();
@@ -90,14 +90,14 @@ record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloa
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getContainerStatuses().stream())
                 .anyMatch(container ->
-                        !LockHolders.runs(container) && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
+                        !LockHolders.isRunning(container) && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
     /**
      * Whether the pod's program starts only when it gets the lock, so that its readiness as a standby is meaningless.
      */
     boolean runsOnlyAsHolder(String lock) {
-        return startsWhenHeld() || LockHolders.isSupervised(lock, pod);
+        return startsWhenHeld() || LockHolders.runsUnderHoldfastRun(lock, pod);
     }
 
     /**
@@ -107,7 +107,7 @@ record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloa
      */
     Instant readySince() {
         Optional<String> time = startsWhenHeld()
-                ? LockHolders.sidecarStart(pod).map(Instant::toString)
+                ? LockHolders.sidecarStartTime(pod).map(Instant::toString)
                 : containersReady().map(PodCondition::getLastTransitionTime);
         return parseTimeOrCreationTime(time);
     }

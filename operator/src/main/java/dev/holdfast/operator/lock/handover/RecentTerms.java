@@ -3,7 +3,7 @@ package dev.holdfast.operator.lock.handover;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,9 +32,9 @@ record RecentTerms(List<Turn> history, Instant now) {
     }
 
     /** When the holder's current term started. Empty until the lock's status shows the term. */
-    Optional<Instant> termStart(Hold hold) {
-        return termsOf(hold.pod().getMetadata().getName())
-                .filter(term -> term.fencingToken() == hold.token())
+    Optional<Instant> termStart(HeldLease heldLease) {
+        return termsOf(heldLease.pod().getMetadata().getName())
+                .filter(term -> term.fencingToken() == heldLease.token())
                 .map(term -> parseTimeOrNow(term.since()))
                 .findAny();
     }

@@ -5,7 +5,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Evictions;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.time.Duration;
 import java.util.Objects;
@@ -37,9 +37,9 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
     }
 
     /** Evicts the holder once the timeout has passed. Call it repeatedly while the hand-over request is pending. */
-    void evictIfOverdue(DistributedLock lock, Hold hold) {
-        String pod = hold.pod().getMetadata().getName();
-        String term = Long.toString(hold.token());
+    void evictIfOverdue(DistributedLock lock, HeldLease heldLease) {
+        String pod = heldLease.pod().getMetadata().getName();
+        String term = Long.toString(heldLease.token());
         String key = lock.getMetadata().getUid() + ' ' + term;
         if (!evictionTimers.contains(key)) {
             evictionTimers.remove(key); // Called for its side effect: it discards the idle timers of old terms.
@@ -50,12 +50,12 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
         }
         String why = pod
                 + " has holdfast.dev/start: WhenHeld and does not ask its sidecar, so it keeps the lock until it ends; ";
-        if (Evictions.evict(client, hold.pod())) {
+        if (Evictions.evict(client, heldLease.pod())) {
             events.normal(lock, "HolderEvicted", term, why + "the operator evicts it for the rollout");
         } else {
             events.warning(
                     lock,
-                    hold.pod(),
+                    heldLease.pod(),
                     "RolloutBlocked",
                     term,
                     why + "a disruption budget forbids its eviction, so delete it");

@@ -8,7 +8,7 @@ import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -36,7 +36,7 @@ final class RolloutPolicy implements HandoverPolicy {
      */
     private static boolean needsEarlyHandover(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
-        return LockHolders.isSupervised(succession.pods().lock(), pod.pod())
+        return LockHolders.runsUnderHoldfastRun(succession.pods().lock(), pod.pod())
                 || exposure.readinessGate() != ReadinessGate.Off
                 || exposure.service() != null;
     }
@@ -48,12 +48,12 @@ final class RolloutPolicy implements HandoverPolicy {
     private static boolean shouldWaitForWorker(Succession succession, RankedPod pod, RankedPod holder) {
         String lock = succession.pods().lock();
         return succession.spec().exposure().readinessGate() == ReadinessGate.Off
-                && LockHolders.message(lock, holder.pod()).has(Flag.ASKING)
-                && LockHolders.message(lock, pod.pod()).has(Flag.NEVER_ASKED);
+                && LockHolders.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
+                && LockHolders.conditionMessage(lock, pod.pod()).has(Flag.NEVER_ASKED);
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.empty();
     }
 
@@ -71,15 +71,15 @@ final class RolloutPolicy implements HandoverPolicy {
      * Succession#backoffEnd}, so that the rollout can finish.
      */
     @Override
-    public boolean isExcluded(Succession succession, Hold hold, RankedPod pod) {
+    public boolean isExcluded(Succession succession, HeldLease heldLease, RankedPod pod) {
         String lock = succession.pods().lock();
         long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
                 .filter(token -> HandoverCause.recordedCause(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
                 .orElse(0L);
-        return succession.pods().living().stream()
+        return succession.pods().livePods().stream()
                 .anyMatch(other -> HandoverCause.lastResignRequest(lock, other)
-                        .filter(request -> request.successor().equals(pod.name()) && request.token() != hold.token())
+                        .filter(request -> request.successor().equals(pod.name()) && request.token() != heldLease.token())
                         .filter(request -> request.token() >= unreadyTermToken)
                         .filter(request -> HandoverCause.recordedCause(lock, other, request.token())
                                         .orElse(ROLLOUT)

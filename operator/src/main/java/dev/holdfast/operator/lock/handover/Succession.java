@@ -8,7 +8,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,7 +74,7 @@ public record Succession(
         RecentTerms terms = new RecentTerms(history, now);
         Succession withoutRevisions = new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
         boolean mayMove = withoutRevisions.managedLeases().stream()
-                .filter(hold -> !isHolderTerminating(hold) || withoutRevisions.pendingCause(hold).isPresent())
+                .filter(heldLease -> !isHolderTerminating(heldLease) || withoutRevisions.pendingCause(heldLease).isPresent())
                 .map(withoutRevisions::holder)
                 .anyMatch(holder -> Stream.of(HandoverCause.values())
                         .anyMatch(cause -> HandoverPolicy.of(cause).needsRevisions(withoutRevisions, holder)));
@@ -84,7 +84,7 @@ public record Succession(
     private static List<RankedPod> rankPods(
             DistributedLockSpec spec, LockHolders pods, Function<Pod, CordonState> cordons, Revisions revisions) {
         Predicate<Pod> wouldYield = wouldYield(spec, pods);
-        return pods.living().stream()
+        return pods.livePods().stream()
                 .map(pod -> new RankedPod(
                         pod,
                         cordons.apply(pod),
@@ -102,39 +102,39 @@ public record Succession(
      */
     public static Predicate<Pod> wouldYield(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
-                && pods.living().stream()
-                        .anyMatch(pod -> LockHolders.message(pods.lock(), pod).has(Flag.ASKING));
-        return pod -> isWanted && LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED);
+                && pods.livePods().stream()
+                        .anyMatch(pod -> LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING));
+        return pod -> isWanted && LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED);
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
     List<PlannedHandover> dueHandovers() {
         List<PlannedHandover> transfers = new ArrayList<>();
         Map<Integer, String> successorBySlot = new HashMap<>();
-        pods.holds().forEach(hold -> pendingRequest(hold).ifPresent(request -> successorBySlot.put(hold.slot(), request.successor())));
-        for (Hold hold : managedLeases()) {
+        pods.leases().forEach(heldLease -> pendingRequest(heldLease).ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
+        for (HeldLease heldLease : managedLeases()) {
             Predicate<RankedPod> isFree =
-                    pod -> pod.name().equals(successorBySlot.get(hold.slot())) || !successorBySlot.containsValue(pod.name());
-            replaceFailedSuccessor(hold, isFree).or(() -> findDueHandover(hold, isFree)).ifPresent(plannedHandover -> {
-                successorBySlot.put(hold.slot(), plannedHandover.successor().name());
+                    pod -> pod.name().equals(successorBySlot.get(heldLease.slot())) || !successorBySlot.containsValue(pod.name());
+            replaceFailedSuccessor(heldLease, isFree).or(() -> findDueHandover(heldLease, isFree)).ifPresent(plannedHandover -> {
+                successorBySlot.put(heldLease.slot(), plannedHandover.successor().name());
                 transfers.add(plannedHandover);
             });
         }
         return transfers;
     }
 
-    private Optional<PlannedHandover> findDueHandover(Hold hold, Predicate<RankedPod> isFree) {
-        return applicableCauses(hold)
-                .flatMap(cause -> successorCandidates(hold, cause)
-                        .filter(pod -> isFree.test(pod) && isDue(hold, pod, cause))
-                        .map(pod -> new PlannedHandover(hold, pod, cause, failedHolder(hold, cause))))
+    private Optional<PlannedHandover> findDueHandover(HeldLease heldLease, Predicate<RankedPod> isFree) {
+        return applicableCauses(heldLease)
+                .flatMap(cause -> successorCandidates(heldLease, cause)
+                        .filter(pod -> isFree.test(pod) && isDue(heldLease, pod, cause))
+                        .map(pod -> new PlannedHandover(heldLease, pod, cause, failedHolder(heldLease, cause))))
                 .findFirst();
     }
 
     /** The holder, if a hand-over for this cause counts as its failure. */
-    private Optional<RankedPod> failedHolder(Hold hold, HandoverCause cause) {
-        return HandoverPolicy.of(cause).countsAsHolderFailure(this, hold)
-                ? Optional.of(holder(hold))
+    private Optional<RankedPod> failedHolder(HeldLease heldLease, HandoverCause cause) {
+        return HandoverPolicy.of(cause).countsAsHolderFailure(this, heldLease)
+                ? Optional.of(holder(heldLease))
                 : Optional.empty();
     }
 
@@ -143,20 +143,20 @@ public record Succession(
      * validity to expire. A request cannot be withdrawn, so if no other pod qualifies, the new request names the holder
      * itself. The lock is then reserved for no pod, and the sidecars' priorities decide.
      */
-    private Optional<PlannedHandover> replaceFailedSuccessor(Hold hold, Predicate<RankedPod> isFree) {
-        Optional<RankedPod> failed = pendingRequest(hold)
-                .filter(request -> PlannedHandover.isFromOperator(pods.lock(), hold.pod(), request))
+    private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isFree) {
+        Optional<RankedPod> failed = pendingRequest(heldLease)
+                .filter(request -> PlannedHandover.isFromOperator(pods.lock(), heldLease.pod(), request))
                 .flatMap(request -> rankedPods.stream()
                         .filter(pod -> pod.name().equals(request.successor()))
                         .findAny())
-                .filter(pod -> !pod.isHolderOf(hold) && pod.whyCannotWork(pods.lock()).isPresent());
-        return pendingCause(hold).filter(_ -> failed.isPresent()).map(cause -> {
+                .filter(pod -> !pod.isHolderOf(heldLease) && pod.whyCannotWork(pods.lock()).isPresent());
+        return pendingCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
                     .filter(pod -> isFree.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
                     .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
-                    .orElseGet(() -> holder(hold));
-            return new PlannedHandover(hold, successor, cause, failed);
+                    .orElseGet(() -> holder(heldLease));
+            return new PlannedHandover(heldLease, successor, cause, failed);
         });
     }
 
@@ -164,13 +164,13 @@ public record Succession(
      * Why a holder whose containers are not ready keeps an exposed lock, as the end of a sentence. Empty if it is ready, or if
      * the lock is about to move.
      */
-    public Optional<String> whyUnreadyHolderStays(Hold hold) {
-        return UnreadyPolicy.whyHolderStays(this, hold);
+    public Optional<String> whyUnreadyHolderStays(HeldLease heldLease) {
+        return UnreadyPolicy.whyHolderStays(this, heldLease);
     }
 
     /** The pods whose {@link PodFailure} annotation has expired, so that the operator should remove it. */
     List<Pod> podsWithExpiredFailure() {
-        List<Pod> failed = pods.living().stream()
+        List<Pod> failed = pods.livePods().stream()
                 .filter(pod -> PodFailure.of(pods.lock(), pod).isPresent())
                 .toList();
         boolean haveExpired = failed.stream()
@@ -182,8 +182,8 @@ public record Succession(
     /** The next time at which a hand-over becomes due even if no pod changes. */
     Optional<Instant> nextDueTime() {
         return movableLeases().stream()
-                .flatMap(hold ->
-                        applicableCauses(hold).flatMap(cause -> successorCandidates(hold, cause).map(pod -> earliestHandoverTime(hold, pod, cause))))
+                .flatMap(heldLease ->
+                        applicableCauses(heldLease).flatMap(cause -> successorCandidates(heldLease, cause).map(pod -> earliestHandoverTime(heldLease, pod, cause))))
                 .filter(now::isBefore)
                 .min(Comparator.naturalOrder());
     }
@@ -191,53 +191,53 @@ public record Succession(
     /**
      * The leases that the operator may hand over. There are none unless the lock has mode Leader and is not suspended.
      */
-    private List<Hold> managedLeases() {
-        return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.holds();
+    private List<HeldLease> managedLeases() {
+        return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.leases();
     }
 
-    List<Hold> movableLeases() {
-        return managedLeases().stream().filter(hold -> !isHolderTerminating(hold)).toList();
+    List<HeldLease> movableLeases() {
+        return managedLeases().stream().filter(heldLease -> !isHolderTerminating(heldLease)).toList();
     }
 
     /**
      * Whether the holder is being deleted. Such a pod releases the lock by itself when its application has finished.
      */
-    private static boolean isHolderTerminating(Hold hold) {
-        return hold.pod().getMetadata().getDeletionTimestamp() != null;
+    private static boolean isHolderTerminating(HeldLease heldLease) {
+        return heldLease.pod().getMetadata().getDeletionTimestamp() != null;
     }
 
     /** The causes that may move the lock from this holder, the most urgent first. */
-    private Stream<HandoverCause> applicableCauses(Hold hold) {
+    private Stream<HandoverCause> applicableCauses(HeldLease heldLease) {
         Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).isMandatory();
-        if (isHolderTerminating(hold) || pendingCause(hold).filter(isMandatory.negate()).isPresent()) {
+        if (isHolderTerminating(heldLease) || pendingCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
-        return pendingRequest(hold).isPresent() || holder(hold).whyHandoverIsHarmful().isPresent() ? all.filter(isMandatory) : all;
+        return pendingRequest(heldLease).isPresent() || holder(heldLease).whyHandoverIsHarmful().isPresent() ? all.filter(isMandatory) : all;
     }
 
     /** The pods that can work and that this cause favors over the holder, the best first. */
-    Stream<RankedPod> successorCandidates(Hold hold, HandoverCause cause) {
-        RankedPod holder = holder(hold);
+    Stream<RankedPod> successorCandidates(HeldLease heldLease, HandoverCause cause) {
+        RankedPod holder = holder(heldLease);
         HandoverPolicy policy = HandoverPolicy.of(cause);
         return rankedPods.stream()
                 .filter(pod ->
                         policy.isBetter(this, pod, holder) && pod.whyCannotTakeOver(pods).isEmpty());
     }
 
-    private boolean isDue(Hold hold, RankedPod pod, HandoverCause cause) {
-        return !earliestHandoverTime(hold, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, hold, pod);
+    private boolean isDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
+        return !earliestHandoverTime(heldLease, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, heldLease, pod);
     }
 
     /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */
-    Instant earliestHandoverTime(Hold hold, RankedPod pod, HandoverCause cause) {
+    Instant earliestHandoverTime(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
         HandoverPolicy policy = HandoverPolicy.of(cause);
         List<Instant> waits = new ArrayList<>(List.of(Instant.EPOCH));
         backoffEnd(pod, cause).ifPresent(waits::add);
         if (policy.tracksNominations()) {
-            failedNomination(hold, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
+            failedNomination(heldLease, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
         }
-        policy.delayEnds(this, hold, pod).forEach(waits::add);
+        policy.delayEnds(this, heldLease, pod).forEach(waits::add);
         return Collections.max(waits);
     }
 
@@ -251,25 +251,25 @@ public record Succession(
     /**
      * The pod's last nomination as successor, if it was for an earlier term and the pod did not take and keep the lock.
      */
-    Optional<Nomination> failedNomination(Hold hold, RankedPod pod) {
-        return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != hold.token());
+    Optional<Nomination> failedNomination(HeldLease heldLease, RankedPod pod) {
+        return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != heldLease.token());
     }
 
     /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
-    Optional<ResignRequest> pendingRequest(Hold hold) {
-        return HandoverCause.lastResignRequest(pods.lock(), hold.pod()).filter(request -> request.token() == hold.token());
+    Optional<ResignRequest> pendingRequest(HeldLease heldLease) {
+        return HandoverCause.lastResignRequest(pods.lock(), heldLease.pod()).filter(request -> request.token() == heldLease.token());
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
-    private Optional<HandoverCause> pendingCause(Hold hold) {
-        return pendingRequest(hold).flatMap(_ -> HandoverCause.recordedCause(pods.lock(), hold.pod(), hold.token()));
+    private Optional<HandoverCause> pendingCause(HeldLease heldLease) {
+        return pendingRequest(heldLease).flatMap(_ -> HandoverCause.recordedCause(pods.lock(), heldLease.pod(), heldLease.token()));
     }
 
-    RankedPod holder(Hold hold) {
-        return rankedPods.stream().filter(pod -> pod.isHolderOf(hold)).findAny().orElseThrow();
+    RankedPod holder(HeldLease heldLease) {
+        return rankedPods.stream().filter(pod -> pod.isHolderOf(heldLease)).findAny().orElseThrow();
     }
 
-    Instant heldSince(Hold hold) {
-        return holder(hold).parseTimeOrCreationTime(Optional.ofNullable(hold.since()));
+    Instant heldSince(HeldLease heldLease) {
+        return holder(heldLease).parseTimeOrCreationTime(Optional.ofNullable(heldLease.since()));
     }
 }

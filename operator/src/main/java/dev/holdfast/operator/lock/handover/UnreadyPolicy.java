@@ -4,7 +4,7 @@ import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
 
 import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -50,13 +50,13 @@ final class UnreadyPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         // If a readiness probe passes only in the holder, a former holder still looks ready for a while after its term.
         Optional<Instant> staleReadinessEnd =
                 succession.recentTerms().lastTermEndIfReadyAsHolder(pod).map(end -> end.plus(Succession.STABILIZATION_PERIOD));
         return Stream.of(
-                        Optional.of(gracePeriodEnd(succession, hold, pod)),
-                        warmUpEnd(succession, hold),
+                        Optional.of(gracePeriodEnd(succession, heldLease, pod)),
+                        warmUpEnd(succession, heldLease),
                         staleReadinessEnd)
                 .flatMap(Optional::stream);
     }
@@ -68,33 +68,33 @@ final class UnreadyPolicy implements HandoverPolicy {
      * counts towards the grace period. A pod that was never ready may need the lock to become ready, so its grace period starts
      * with its term.
      */
-    private static Instant gracePeriodEnd(Succession succession, Hold hold, RankedPod successor) {
+    private static Instant gracePeriodEnd(Succession succession, HeldLease heldLease, RankedPod successor) {
         Instant unreadySince = succession
-                .holder(hold)
+                .holder(heldLease)
                 .unreadySince()
-                .filter(_ -> !LockHolders.wasNeverReady(hold.pod()))
-                .or(() -> turnedUnreadyInTermAt(succession, hold))
-                .orElseGet(() -> termStart(succession, hold));
+                .filter(_ -> !LockHolders.wasNeverReady(heldLease.pod()))
+                .or(() -> turnedUnreadyInTermAt(succession, heldLease))
+                .orElseGet(() -> termStart(succession, heldLease));
         return Collections.max(List.of(unreadySince, successor.readySince())).plus(UNREADY_GRACE_PERIOD);
     }
 
     /** Until when an unready holder may be warming up. Empty if it did not turn unready early in its term, or is crash-looping. */
-    private static Optional<Instant> warmUpEnd(Succession succession, Hold hold) {
-        return turnedUnreadyInTermAt(succession, hold)
-                .filter(termStart(succession, hold).plus(WARM_UP_START_WINDOW)::isAfter)
-                .filter(_ -> !succession.holder(hold).isCrashLooping())
+    private static Optional<Instant> warmUpEnd(Succession succession, HeldLease heldLease) {
+        return turnedUnreadyInTermAt(succession, heldLease)
+                .filter(termStart(succession, heldLease).plus(WARM_UP_START_WINDOW)::isAfter)
+                .filter(_ -> !succession.holder(heldLease).isCrashLooping())
                 .map(since -> since.plus(WARM_UP_TIMEOUT));
     }
 
     /** When the holder turned unready. Empty if it is ready, or has been unready since before its term. */
-    private static Optional<Instant> turnedUnreadyInTermAt(Succession succession, Hold hold) {
-        return succession.holder(hold).unreadySince().filter(since -> !since.isBefore(termStart(succession, hold)));
+    private static Optional<Instant> turnedUnreadyInTermAt(Succession succession, HeldLease heldLease) {
+        return succession.holder(heldLease).unreadySince().filter(since -> !since.isBefore(termStart(succession, heldLease)));
     }
 
     /** When the term started. That is earlier than {@link Succession#heldSince} if a restarted sidecar has resumed the lease. */
-    private static Instant termStart(Succession succession, Hold hold) {
-        Instant reported = succession.heldSince(hold);
-        return succession.recentTerms().termStart(hold).filter(reported::isAfter).orElse(reported);
+    private static Instant termStart(Succession succession, HeldLease heldLease) {
+        Instant reported = succession.heldSince(heldLease);
+        return succession.recentTerms().termStart(heldLease).filter(reported::isAfter).orElse(reported);
     }
 
     @Override
@@ -104,31 +104,31 @@ final class UnreadyPolicy implements HandoverPolicy {
 
     /** A holder that was already unready before its term did not fail because of the lock, so it gets no backoff. */
     @Override
-    public boolean countsAsHolderFailure(Succession succession, Hold hold) {
-        return turnedUnreadyInTermAt(succession, hold).isPresent();
+    public boolean countsAsHolderFailure(Succession succession, HeldLease heldLease) {
+        return turnedUnreadyInTermAt(succession, heldLease).isPresent();
     }
 
     /** Implements {@link Succession#whyUnreadyHolderStays}. */
-    static Optional<String> whyHolderStays(Succession succession, Hold hold) {
-        RankedPod holder = succession.holder(hold);
-        if (holder.unreadySince().isEmpty() || !succession.movableLeases().contains(hold)) {
+    static Optional<String> whyHolderStays(Succession succession, HeldLease heldLease) {
+        RankedPod holder = succession.holder(heldLease);
+        if (holder.unreadySince().isEmpty() || !succession.movableLeases().contains(heldLease)) {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
-        if (exemption.isPresent() || succession.pendingRequest(hold).isPresent()) {
+        if (exemption.isPresent() || succession.pendingRequest(heldLease).isPresent()) {
             return exemption;
         }
         Optional<RankedPod> next = succession
-                .successorCandidates(hold, UNREADY)
-                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(hold, pod, UNREADY)));
+                .successorCandidates(heldLease, UNREADY)
+                .min(Comparator.comparing(pod -> succession.earliestHandoverTime(heldLease, pod, UNREADY)));
         if (next.isEmpty()) {
             return Optional.of("no other pod is ready to take over");
         }
-        Instant due = succession.earliestHandoverTime(hold, next.get(), UNREADY);
-        if (!due.isAfter(succession.now()) || due.equals(gracePeriodEnd(succession, hold, next.get()))) {
+        Instant due = succession.earliestHandoverTime(heldLease, next.get(), UNREADY);
+        if (!due.isAfter(succession.now()) || due.equals(gracePeriodEnd(succession, heldLease, next.get()))) {
             return Optional.empty();
         }
-        if (warmUpEnd(succession, hold).equals(Optional.of(due))) {
+        if (warmUpEnd(succession, heldLease).equals(Optional.of(due))) {
             return Optional.of("it may be warming up, so it keeps the lock until " + due);
         }
         return Optional.of(next.get().name()

@@ -21,9 +21,9 @@ import java.util.stream.Stream;
 public class LiveReads {
 
     /** The maximum number of pods that are read for one lock. It exceeds the number of holders that a lock can have. */
-    private static final int MAX_PODS = 64;
+    private static final int MAX_POD_READS = 64;
 
-    private static final int MAX_NODES = 16;
+    private static final int MAX_KUBERNETES_NODE_READS = 16;
 
     private final KubernetesClient client;
 
@@ -32,17 +32,17 @@ public class LiveReads {
     }
 
     /** Reads the current version of the lock. Empty if it was deleted. */
-    public Optional<DistributedLock> lock(DistributedLock cached) {
+    public Optional<DistributedLock> readLock(DistributedLock cached) {
         return Optional.ofNullable(client.resource(cached).get());
     }
 
     /** Reads the pod that now has this pod's name. Empty if there is none. */
-    protected Optional<Pod> pod(Pod cached) {
+    protected Optional<Pod> readPod(Pod cached) {
         return Optional.ofNullable(client.resource(cached).get());
     }
 
     /** Reads a Kubernetes node. Empty if it does not exist, or if the operator lacks the permission to list nodes. */
-    public Optional<Node> node(String name) {
+    public Optional<Node> readKubernetesNode(String name) {
         try {
             return client.nodes().withField("metadata.name", name).list().getItems().stream()
                     .findAny();
@@ -58,15 +58,15 @@ public class LiveReads {
      * Reads the lock's non-terminated pods again, the holders first. A pod is left out if it was deleted, was replaced
      * by another one of the same name, or no longer names the lock.
      */
-    public final LockHolders pods(LockHolders cached) {
-        List<Pod> current = new ArrayList<>(cached.all());
-        cached.living().stream()
-                .sorted(Comparator.comparing(pod -> !cached.pods().contains(pod)
-                        && !cached.silent().contains(pod.getMetadata().getName())))
-                .limit(MAX_PODS)
+    public final LockHolders readPods(LockHolders cached) {
+        List<Pod> current = new ArrayList<>(cached.allPods());
+        cached.livePods().stream()
+                .sorted(Comparator.comparing(pod -> !cached.holderPods().contains(pod)
+                        && !cached.unreportedHolders().contains(pod.getMetadata().getName())))
+                .limit(MAX_POD_READS)
                 .forEach(old -> {
                     current.remove(old);
-                    pod(old).filter(pod -> pod.getMetadata()
+                    readPod(old).filter(pod -> pod.getMetadata()
                                     .getUid()
                                     .equals(old.getMetadata().getUid()))
                             .filter(pod -> LockHolders.locksOf(pod).contains(cached.lock()))
@@ -79,12 +79,12 @@ public class LiveReads {
      * Returns the names of these pods' Kubernetes nodes that are unreachable, which means that their {@code Ready}
      * condition is {@code Unknown}.
      */
-    public final Set<String> lostNodes(List<Pod> pods) {
+    public final Set<String> findLostKubernetesNodes(List<Pod> pods) {
         return pods.stream()
                 .flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))
                 .distinct()
-                .limit(MAX_NODES)
-                .filter(name -> node(name).map(Node::getStatus).stream()
+                .limit(MAX_KUBERNETES_NODE_READS)
+                .filter(name -> readKubernetesNode(name).map(Node::getStatus).stream()
                         .flatMap(status -> status.getConditions().stream())
                         .anyMatch(it -> "Ready".equals(it.getType()) && "Unknown".equals(it.getStatus())))
                 .collect(Collectors.toSet());

@@ -41,34 +41,34 @@ import org.jspecify.annotations.Nullable;
  * the one with the greatest fencing token acquired it last.
  *
  * @param lock the name of the lock
- * @param holds the current leases, ordered by slot
- * @param claims the pods whose condition wrongly claims the lock, because they are superseded or their sidecar has
+ * @param leases the current leases, ordered by slot
+ * @param staleClaimants the pods whose condition wrongly claims the lock, because they are superseded or their sidecar has
  *     exited
- * @param living the lock's pods that have not terminated
- * @param all all pods of the lock, including those that have terminated
- * @param contradicted the leases that pods still report, although Redis has shown that they have ended
- * @param silent the names of the pods that have a lease on Redis but do not report it
- * @param renewing those pods of {@code silent} that this replica has seen renew the lease within the last lease
+ * @param livePods the lock's pods that have not terminated
+ * @param allPods all pods of the lock, including those that have terminated
+ * @param contradictedLeases the leases that pods still report, although Redis has shown that they have ended
+ * @param unreportedHolders the names of the pods that have a lease on Redis but do not report it
+ * @param renewingUnreportedHolders those pods of {@code unreportedHolders} that this replica has seen renew the lease within the last lease
  *     duration
  */
 public record LockHolders(
         String lock,
-        List<Hold> holds,
-        List<Pod> claims,
-        List<Pod> living,
-        Collection<Pod> all,
-        List<Hold> contradicted,
-        Set<String> silent,
-        Set<String> renewing) {
+        List<HeldLease> leases,
+        List<Pod> staleClaimants,
+        List<Pod> livePods,
+        Collection<Pod> allPods,
+        List<HeldLease> contradictedLeases,
+        Set<String> unreportedHolders,
+        Set<String> renewingUnreportedHolders) {
 
     /** The message of a pod's condition after Redis has contradicted it. Later leaders of the operator look for it. */
-    static final String CONTRADICTED = "Redis shows that its lease has ended, and its sidecar has not reported that";
+    static final String CONTRADICTED_MESSAGE = "Redis shows that its lease has ended, and its sidecar has not reported that";
 
     /**
      * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
      * conditions have whole seconds.
      */
-    public static final Duration HANDOVER = Duration.ofSeconds(2);
+    public static final Duration HANDOVER_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
      * A lease that a pod reports in its condition.
@@ -77,30 +77,30 @@ public record LockHolders(
      * @param token the fencing token; 0 if it is unknown
      * @param since when the pod acquired the lease; null if the condition has no transition time, which is optional
      */
-    public record Hold(
+    public record HeldLease(
             Pod pod, int slot, long token, @Nullable String since) {}
 
     /** Creates a snapshot from the pods' reports alone, before any comparison with Redis. */
-    LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
-        this(lock, holds, claims, living, all, List.of(), Set.of(), Set.of());
+    LockHolders(String lock, List<HeldLease> leases, List<Pod> staleClaimants, List<Pod> livePods, Collection<Pod> allPods) {
+        this(lock, leases, staleClaimants, livePods, allPods, List.of(), Set.of(), Set.of());
     }
 
     public static LockHolders of(String lock, Collection<Pod> pods) {
-        Map<Integer, Hold> bySlot = new TreeMap<>();
-        List<Pod> claims = new ArrayList<>();
+        Map<Integer, HeldLease> bySlot = new TreeMap<>();
+        List<Pod> staleClaimants = new ArrayList<>();
         pods.stream()
-                .flatMap(pod -> hold(lock, pod).stream())
-                .sorted(Comparator.comparingLong(Hold::token).reversed())
-                .forEach(hold -> {
-                    if (isGone(hold) || bySlot.putIfAbsent(hold.slot, hold) != null) {
-                        claims.add(hold.pod);
+                .flatMap(pod -> reportedLease(lock, pod).stream())
+                .sorted(Comparator.comparingLong(HeldLease::token).reversed())
+                .forEach(heldLease -> {
+                    if (hasAcquiringSidecarExited(heldLease) || bySlot.putIfAbsent(heldLease.slot, heldLease) != null) {
+                        staleClaimants.add(heldLease.pod);
                     }
                 });
         return new LockHolders(
                 lock,
                 List.copyOf(bySlot.values()),
-                claims,
-                pods.stream().filter(pod -> !isOver(pod)).toList(),
+                staleClaimants,
+                pods.stream().filter(pod -> !isTerminated(pod)).toList(),
                 pods);
     }
 
@@ -110,32 +110,32 @@ public record LockHolders(
      */
     public LockHolders supersededBy(long token) {
         Stream<Pod> superseded =
-                holds.stream().filter(hold -> hold.token < token).map(Hold::pod);
+                leases.stream().filter(heldLease -> heldLease.token < token).map(HeldLease::pod);
         return new LockHolders(
                 lock,
-                holds.stream().filter(hold -> hold.token >= token).toList(),
-                Stream.concat(claims.stream(), superseded).toList(),
-                living,
-                all,
-                contradicted,
-                silent,
-                renewing);
+                leases.stream().filter(heldLease -> heldLease.token >= token).toList(),
+                Stream.concat(staleClaimants.stream(), superseded).toList(),
+                livePods,
+                allPods,
+                contradictedLeases,
+                unreportedHolders,
+                renewingUnreportedHolders);
     }
 
     /**
      * Returns a copy with the results of a check against Redis: which reported leases have ended, and which pods hold a
      * lease without reporting it.
      */
-    public LockHolders contradictedBy(Predicate<Hold> hasEnded, Set<String> silentPods, Set<String> renewingPods) {
+    public LockHolders contradictedBy(Predicate<HeldLease> hasEnded, Set<String> unreportedPods, Set<String> renewingPods) {
         return new LockHolders(
                 lock,
-                holds.stream().filter(hasEnded.negate()).toList(),
-                claims,
-                living,
-                all,
-                Stream.concat(contradicted.stream(), holds.stream().filter(hasEnded))
+                leases.stream().filter(hasEnded.negate()).toList(),
+                staleClaimants,
+                livePods,
+                allPods,
+                Stream.concat(contradictedLeases.stream(), leases.stream().filter(hasEnded))
                         .toList(),
-                Set.copyOf(silentPods),
+                Set.copyOf(unreportedPods),
                 Set.copyOf(renewingPods));
     }
 
@@ -152,25 +152,25 @@ public record LockHolders(
                 .collect(toSet());
         return of(lock, current)
                 .contradictedBy(
-                        hold -> unchanged.contains(hold.pod.getMetadata().getName()) && !isAmong(holds, hold.pod),
-                        silent.stream().filter(unchanged::contains).collect(toSet()),
-                        renewing.stream().filter(unchanged::contains).collect(toSet()));
+                        heldLease -> unchanged.contains(heldLease.pod.getMetadata().getName()) && !hasLeaseIn(leases, heldLease.pod),
+                        unreportedHolders.stream().filter(unchanged::contains).collect(toSet()),
+                        renewingUnreportedHolders.stream().filter(unchanged::contains).collect(toSet()));
     }
 
     /**
      * The pods for which Redis contradicts every reported lease. A pod that still owns other shards is left out,
      * because its condition is still correct.
      */
-    public List<Pod> contradictedInFull() {
-        return living.stream()
-                .filter(pod -> isAmong(contradicted, pod) && !isAmong(holds, pod))
+    public List<Pod> fullyContradictedPods() {
+        return livePods.stream()
+                .filter(pod -> hasLeaseIn(contradictedLeases, pod) && !hasLeaseIn(leases, pod))
                 .toList();
     }
 
     /** Whether the operator has withdrawn this pod's claim because of Redis, and its sidecar has written nothing since. */
-    public boolean isWithdrawn(Pod pod) {
+    public boolean isClaimWithdrawn(Pod pod) {
         return condition(lock, pod)
-                .filter(it -> CONTRADICTED.equals(it.getMessage()))
+                .filter(it -> CONTRADICTED_MESSAGE.equals(it.getMessage()))
                 .isPresent();
     }
 
@@ -178,30 +178,30 @@ public record LockHolders(
      * The sorted names of the pods whose last report Redis contradicts. Users are advised to restart these pods, so
      * pods that are already being deleted are left out.
      */
-    public List<String> notReporting() {
-        return living.stream()
+    public List<String> podsWithStaleReports() {
+        return livePods.stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null)
-                .filter(pod -> isAmong(contradicted, pod)
-                        || isWithdrawn(pod)
-                        || silent.contains(pod.getMetadata().getName()))
+                .filter(pod -> hasLeaseIn(contradictedLeases, pod)
+                        || isClaimWithdrawn(pod)
+                        || unreportedHolders.contains(pod.getMetadata().getName()))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();
     }
 
-    private static boolean isAmong(List<Hold> holds, Pod pod) {
-        return holds.stream()
-                .anyMatch(hold -> hold.pod
+    private static boolean hasLeaseIn(List<HeldLease> leases, Pod pod) {
+        return leases.stream()
+                .anyMatch(heldLease -> heldLease.pod
                         .getMetadata()
                         .getName()
                         .equals(pod.getMetadata().getName()));
     }
 
     /** The fencing tokens that a pod reports, by slot or shard. Returns a new, mutable map. */
-    public static Map<Integer, Long> tokens(String lock, Pod pod) {
+    public static Map<Integer, Long> reportedTokens(String lock, Pod pod) {
         Map<Integer, Long> tokens = new TreeMap<>();
-        hold(lock, pod).ifPresent(hold -> tokens.put(hold.slot(), hold.token()));
-        ShardClaims.report(lock, pod)
+        reportedLease(lock, pod).ifPresent(heldLease -> tokens.put(heldLease.slot(), heldLease.token()));
+        ShardClaims.shardReport(lock, pod)
                 .ifPresent(report -> report.shards().forEach(owned -> tokens.put(owned.shard(), owned.token())));
         tokens.keySet().removeIf(slot -> slot >= LockFile.MOST_SHARDS);
         return tokens;
@@ -209,24 +209,24 @@ public record LockHolders(
 
     /** The pod with this name, even if it has terminated. */
     public Optional<Pod> pod(String name) {
-        return all.stream()
+        return allPods.stream()
                 .filter(pod -> pod.getMetadata().getName().equals(name))
                 .findAny();
     }
 
     /** The pods that hold the lock, ordered by slot. */
-    public List<Pod> pods() {
-        return holds.stream().map(Hold::pod).toList();
+    public List<Pod> holderPods() {
+        return leases.stream().map(HeldLease::pod).toList();
     }
 
     /** The number of pods that take part in the election, including the holders. */
-    public int candidates() {
-        return (int) living.stream().filter(LockHolders::isCandidate).count();
+    public int candidateCount() {
+        return (int) livePods.stream().filter(LockHolders::isCandidate).count();
     }
 
     /** Advice for the user on what to do if the lock has no candidates. */
-    public String howToGetCandidates() {
-        return living.stream()
+    public String noCandidatesAdvice() {
+        return livePods.stream()
                 .filter(LockHolders::runsWithoutInjection)
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
@@ -240,17 +240,17 @@ public record LockHolders(
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())
                 && pod.getMetadata().getDeletionTimestamp() == null
-                && !sidecarRuns(pod);
+                && !isSidecarRunning(pod);
     }
 
     private static boolean runsWithoutInjection(Pod pod) {
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())
-                && sidecar(pod).findAny().isEmpty();
+                && sidecarStatus(pod).findAny().isEmpty();
     }
 
     public SortedSet<String> serviceAccounts() {
-        return living.stream().map(LockHolders::serviceAccount).collect(toCollection(TreeSet::new));
+        return livePods.stream().map(LockHolders::serviceAccount).collect(toCollection(TreeSet::new));
     }
 
     /**
@@ -261,8 +261,8 @@ public record LockHolders(
      * second change up to a second later. If the operator removed the endpoint first, clients could not reach the next
      * holder for that second.
      */
-    public boolean isChangingHands(DistributedLock resource, Instant now) {
-        if (!holds.isEmpty() || !contradicted.isEmpty() || candidates() == 0) {
+    public boolean isHandoverInProgress(DistributedLock resource, Instant now) {
+        if (!leases.isEmpty() || !contradictedLeases.isEmpty() || candidateCount() == 0) {
             return false;
         }
         return Optional.ofNullable(resource.getStatus())
@@ -271,7 +271,7 @@ public record LockHolders(
                 .stream()
                 .filter(condition -> condition.getType().equals("Held"))
                 .anyMatch(held -> held.getStatus().equals("True")
-                        || isBetween(Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER), now));
+                        || isBetween(Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER_GRACE_PERIOD), now));
     }
 
     private static boolean isBetween(Instant time, Instant from, Instant to) {
@@ -283,17 +283,17 @@ public record LockHolders(
      * something else, or if no sidecar runs.
      */
     public Optional<Instant> withoutQuorumSince() {
-        List<Optional<PodCondition>> said = living.stream()
+        List<Optional<PodCondition>> conditions = livePods.stream()
                 .filter(LockHolders::isCandidate)
                 .map(pod -> condition(lock, pod))
                 .toList();
-        boolean isWithout = said.stream()
+        boolean isWithout = conditions.stream()
                 .allMatch(condition -> condition
                         .filter(it ->
                                 ConditionReasons.NO_QUORUM.equals(it.getReason()) && it.getLastTransitionTime() != null)
                         .isPresent());
         return isWithout
-                ? said.stream()
+                ? conditions.stream()
                         .map(condition -> Instant.parse(condition.orElseThrow().getLastTransitionTime()))
                         .max(Comparator.naturalOrder())
                 : Optional.empty();
@@ -304,34 +304,34 @@ public record LockHolders(
      * node set and its sidecar has run, or if the pod's annotation names another set. The latter counts even if the
      * sidecar has not started, because the pod may already have the old configuration.
      *
-     * @param made when this node set was created
+     * @param nodeSetCreatedAt when this node set was created
      */
-    public boolean runsSidecarOfAnother(String nodeSet, Instant made) {
-        return living.stream()
-                .anyMatch(pod -> isOnAnother(nodeSet, pod)
-                        || (hasRunSidecar(pod)
+    public boolean mayHaveSidecarOnOtherNodeSet(String nodeSet, Instant nodeSetCreatedAt) {
+        return livePods.stream()
+                .anyMatch(pod -> isAssignedToOtherNodeSet(nodeSet, pod)
+                        || (hasSidecarEverRun(pod)
                                 && Instant.parse(pod.getMetadata().getCreationTimestamp())
-                                        .isBefore(made)));
+                                        .isBefore(nodeSetCreatedAt)));
     }
 
     /** The non-terminated pods to which the webhook assigned a different node set for this lock. */
-    public Stream<Pod> livingOnAnother(String nodeSet) {
-        return living.stream().filter(pod -> isOnAnother(nodeSet, pod));
+    public Stream<Pod> livePodsOnOtherNodeSet(String nodeSet) {
+        return livePods.stream().filter(pod -> isAssignedToOtherNodeSet(nodeSet, pod));
     }
 
     /** Whether the webhook assigned this node set to the pod for this lock. */
-    public boolean isOn(String nodeSet, Pod pod) {
-        return annotation(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lock + '=' + nodeSet)::equals);
+    public boolean isAssignedToNodeSet(String nodeSet, Pod pod) {
+        return annotationValues(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lock + '=' + nodeSet)::equals);
     }
 
     /** Whether the webhook assigned a different node set to the pod for this lock. */
-    private boolean isOnAnother(String nodeSet, Pod pod) {
-        return annotation(pod, PodContract.NODE_SETS_ANNOTATION)
+    private boolean isAssignedToOtherNodeSet(String nodeSet, Pod pod) {
+        return annotationValues(pod, PodContract.NODE_SETS_ANNOTATION)
                 .anyMatch(note -> note.startsWith(lock + '=') && !note.equals(lock + '=' + nodeSet));
     }
 
     /** The comma-separated values of an annotation. */
-    private static Stream<String> annotation(Pod pod, String name) {
+    private static Stream<String> annotationValues(Pod pod, String name) {
         String values = pod.getMetadata().getAnnotations().getOrDefault(name, "");
         return Arrays.stream(values.split(",", -1)).map(String::strip).filter(value -> !value.isEmpty());
     }
@@ -341,7 +341,7 @@ public record LockHolders(
      * user may have edited the annotation since admission.
      */
     public static Set<String> locksOf(Pod pod) {
-        return annotation(pod, PodContract.LOCKS_ANNOTATION)
+        return annotationValues(pod, PodContract.LOCKS_ANNOTATION)
                 .limit(PodContract.MOST_LOCKS)
                 .collect(toSet());
     }
@@ -354,20 +354,20 @@ public record LockHolders(
     }
 
     /** The message of the pod's condition, which is empty if the pod has no condition for this lock. */
-    public static ConditionMessage message(String lock, Pod pod) {
+    public static ConditionMessage conditionMessage(String lock, Pod pod) {
         return ConditionMessage.parse(
                 condition(lock, pod).map(PodCondition::getMessage).orElse(""));
     }
 
     /** The cause that the pod's condition gives for not holding the lock. */
-    public static Optional<Cause> cause(String lock, Pod pod) {
+    public static Optional<Cause> notHeldCause(String lock, Pod pod) {
         return condition(lock, pod)
                 .flatMap(it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()));
     }
 
     /** Whether the pod's program runs under holdfast-run, and so only while the pod holds the lock. */
-    public static boolean isSupervised(String lock, Pod pod) {
-        return message(lock, pod).has(Flag.SUPERVISED);
+    public static boolean runsUnderHoldfastRun(String lock, Pod pod) {
+        return conditionMessage(lock, pod).has(Flag.SUPERVISED);
     }
 
     /**
@@ -388,44 +388,44 @@ public record LockHolders(
      * other pod takes over.
      */
     public static boolean lacksWorker(String lock, Pod pod) {
-        return message(lock, pod).has(Flag.WITHOUT_WORKER);
+        return conditionMessage(lock, pod).has(Flag.WITHOUT_WORKER);
     }
 
-    static Optional<Hold> hold(String lock, Pod pod) {
+    static Optional<HeldLease> reportedLease(String lock, Pod pod) {
         return condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
-                .map(condition -> hold(lock, pod, condition))
+                .map(condition -> reportedLease(lock, pod, condition))
                 // The condition of a shard owner is true as well, but names no slot. ShardClaims handles those pods.
-                .filter(hold -> hold.token != 0 || ShardClaims.report(lock, pod).isEmpty());
+                .filter(heldLease -> heldLease.token != 0 || ShardClaims.shardReport(lock, pod).isEmpty());
     }
 
     /**
      * Reads the slot and the token from the pod's annotation and from the condition's message. The greater token wins,
      * because the annotation is stale if the sidecar could not replace it. Users can write arbitrary text into both.
      */
-    private static Hold hold(String lock, Pod pod, PodCondition condition) {
+    private static HeldLease reportedLease(String lock, Pod pod, PodCondition condition) {
         String since = condition.getLastTransitionTime();
         String annotation =
                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.fencingTokenAnnotation(lock), "");
         ConditionMessage message = ConditionMessage.parse(condition.getMessage());
         return Stream.of(HoldReport.inAnnotation(annotation), message.hold())
                 .flatMap(Optional::stream)
-                .map(report -> new Hold(pod, report.slot(), report.token(), since))
-                .max(Comparator.comparingLong(Hold::token))
-                .orElseGet(() -> new Hold(pod, 0, 0, since));
+                .map(report -> new HeldLease(pod, report.slot(), report.token(), since))
+                .max(Comparator.comparingLong(HeldLease::token))
+                .orElseGet(() -> new HeldLease(pod, 0, 0, since));
     }
 
     /** Whether the pod's sidecar campaigns for the lock. */
     public boolean isCampaigning(Pod pod) {
-        return says(pod, ConditionReasons.CAMPAIGNING);
+        return reportsReason(pod, ConditionReasons.CAMPAIGNING);
     }
 
     /** Whether the pod's sidecar has read {@code suspend}, and does not hold the lock. */
     public boolean isSuspended(Pod pod) {
-        return says(pod, ConditionReasons.SUSPENDED);
+        return reportsReason(pod, ConditionReasons.SUSPENDED);
     }
 
-    private boolean says(Pod pod, String reason) {
+    private boolean reportsReason(Pod pod, String reason) {
         return isCandidate(pod)
                 && condition(lock, pod)
                         .filter(condition -> reason.equals(condition.getReason()))
@@ -433,7 +433,7 @@ public record LockHolders(
     }
 
     /** Whether the pod has this lock's readiness gate, so that it is Ready only while it holds the lock. */
-    public static boolean hasGate(String lock, Pod pod) {
+    public static boolean hasReadinessGate(String lock, Pod pod) {
         return pod.getSpec().getReadinessGates().stream()
                 .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
     }
@@ -451,13 +451,13 @@ public record LockHolders(
                 .findAny()
                 .map(PodCondition::getLastTransitionTime)
                 .map(Instant::parse)
-                .flatMap(since -> sidecarStart(pod).filter(start -> !since.isAfter(start)))
+                .flatMap(since -> sidecarStartTime(pod).filter(start -> !since.isAfter(start)))
                 .isPresent();
     }
 
     /** When the pod's running sidecar started, by the clock of its Kubernetes node. */
-    public static Optional<Instant> sidecarStart(Pod pod) {
-        return sidecar(pod)
+    public static Optional<Instant> sidecarStartTime(Pod pod) {
+        return sidecarStatus(pod)
                 .findAny()
                 .map(ContainerStatus::getState)
                 .map(ContainerState::getRunning)
@@ -467,10 +467,10 @@ public record LockHolders(
 
     /** Whether the pod takes part in the election. */
     public static boolean isCandidate(Pod pod) {
-        return pod.getMetadata().getDeletionTimestamp() == null && sidecarRuns(pod);
+        return pod.getMetadata().getDeletionTimestamp() == null && isSidecarRunning(pod);
     }
 
-    public static boolean isOver(Pod pod) {
+    public static boolean isTerminated(Pod pod) {
         String phase = pod.getStatus() == null ? "" : pod.getStatus().getPhase();
         return "Succeeded".equals(phase) || "Failed".equals(phase);
     }
@@ -479,24 +479,24 @@ public record LockHolders(
      * Whether the kubelet has seen all containers of the pod exit. The phase alone does not prove that, because it is
      * also set for the pods of an unreachable Kubernetes node.
      */
-    static boolean hasStopped(Pod pod) {
-        return isOver(pod)
-                && sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getState()))
-                && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::runs);
+    static boolean haveAllContainersExited(Pod pod) {
+        return isTerminated(pod)
+                && sidecarStatus(pod).anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getState()))
+                && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::isRunning);
     }
 
-    public static boolean runs(ContainerStatus container) {
+    public static boolean isRunning(ContainerStatus container) {
         return container.getState() != null && container.getState().getRunning() != null;
     }
 
     /** Whether the kubelet has restarted the pod's sidecar. */
     public static boolean hasRestartedSidecar(Pod pod) {
-        return sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getLastState()));
+        return sidecarStatus(pod).anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
     /** Whether the pod's sidecar has exited with the code for an invalid configuration. */
     public static boolean hasRefusedConfiguration(Pod pod) {
-        return sidecar(pod)
+        return sidecarStatus(pod)
                 .flatMap(container -> Stream.of(container.getState(), container.getLastState()))
                 .anyMatch(state -> state != null
                         && state.getTerminated() != null
@@ -504,33 +504,33 @@ public record LockHolders(
                                 .equals(state.getTerminated().getExitCode()));
     }
 
-    private static Stream<ContainerStatus> sidecar(Pod pod) {
+    private static Stream<ContainerStatus> sidecarStatus(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getInitContainerStatuses().stream())
                 .filter(container -> container.getName().equals(PodContract.SIDECAR));
     }
 
     /** Whether the pod has {@code WhenHeld}, and its running sidecar has not yet let the application start. */
-    public static boolean waitsForLocks(Pod pod) {
-        return annotation(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
-                && sidecarRuns(pod)
-                && !hasStartedSidecar(pod);
+    public static boolean isWaitingForLocks(Pod pod) {
+        return annotationValues(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
+                && isSidecarRunning(pod)
+                && !hasSidecarPassedStartupProbe(pod);
     }
 
     /** Whether the sidecar has passed its startup probe, so that it no longer delays the pod's other containers. */
-    public static boolean hasStartedSidecar(Pod pod) {
-        return sidecar(pod).anyMatch(container -> Boolean.TRUE.equals(container.getStarted()));
+    public static boolean hasSidecarPassedStartupProbe(Pod pod) {
+        return sidecarStatus(pod).anyMatch(container -> Boolean.TRUE.equals(container.getStarted()));
     }
 
-    private static boolean sidecarRuns(Pod pod) {
-        return !isOver(pod)
-                && sidecar(pod)
+    private static boolean isSidecarRunning(Pod pod) {
+        return !isTerminated(pod)
+                && sidecarStatus(pod)
                         .map(ContainerStatus::getState)
                         .anyMatch(state -> state != null && state.getRunning() != null);
     }
 
-    public static boolean hasRunSidecar(Pod pod) {
-        return sidecarRuns(pod) || sidecar(pod).anyMatch(container -> container.getContainerID() != null);
+    public static boolean hasSidecarEverRun(Pod pod) {
+        return isSidecarRunning(pod) || sidecarStatus(pod).anyMatch(container -> container.getContainerID() != null);
     }
 
     /**
@@ -538,18 +538,18 @@ public record LockHolders(
      * proves nothing, because the sidecar may report faster than the kubelet. The compared times both come from the
      * clock of the pod's Kubernetes node.
      */
-    private static boolean isGone(Hold hold) {
-        return isOver(hold.pod) || hasSidecarEndedSince(hold.since, hold.pod);
+    private static boolean hasAcquiringSidecarExited(HeldLease heldLease) {
+        return isTerminated(heldLease.pod) || hasSidecarExitedSince(heldLease.since, heldLease.pod);
     }
 
-    public static boolean hasSidecarEndedSince(@Nullable String time, Pod pod) {
-        return sidecar(pod)
-                .anyMatch(container -> endedSince(time, container.getState())
-                        || endedSince(time, container.getLastState())
+    public static boolean hasSidecarExitedSince(@Nullable String time, Pod pod) {
+        return sidecarStatus(pod)
+                .anyMatch(container -> terminatedSince(time, container.getState())
+                        || terminatedSince(time, container.getLastState())
                         || startedSince(time, container.getState()));
     }
 
-    private static boolean endedSince(@Nullable String time, @Nullable ContainerState state) {
+    private static boolean terminatedSince(@Nullable String time, @Nullable ContainerState state) {
         return state != null
                 && state.getTerminated() != null
                 && isAfter(state.getTerminated().getFinishedAt(), time);

@@ -25,20 +25,20 @@ import org.slf4j.LoggerFactory;
  */
 public final class PodPatches {
 
-    private static final int GONE = 404;
-    private static final int CHANGED = 409;
-    private static final int INVALID = 422;
-    private static final String DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";
+    private static final int HTTP_NOT_FOUND = 404;
+    private static final int HTTP_CONFLICT = 409;
+    private static final int HTTP_UNPROCESSABLE_ENTITY = 422;
+    private static final String DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
     /**
      * The pod deletion cost of a holder. No user would choose this value, so the operator can safely remove it from any
      * pod.
      */
-    private static final String HOLDERS_COST = "1000000007";
+    private static final String HOLDER_DELETION_COST = "1000000007";
 
     private final Logger log = LoggerFactory.getLogger(PodPatches.class);
     private final KubernetesClient client;
     private final Clock wallClock;
-    private final PatchBatches batches = new PatchBatches();
+    private final PodPatchBatcher batches = new PodPatchBatcher();
 
     public PodPatches(KubernetesClient client, Clock wallClock) {
         this.client = client;
@@ -46,12 +46,12 @@ public final class PodPatches {
     }
 
     /** Sets the label and the deletion cost on a holder, and removes them from another pod. */
-    public void label(String lock, Pod pod, boolean holds) {
+    public void setHolderLabel(String lock, Pod pod, boolean isHolder) {
         String label = PodContract.holderLabel(lock);
-        var cost = deletionCost(pod, label, holds);
-        if (pod.getMetadata().getLabels().containsKey(label) != holds || !cost.isEmpty()) {
-            var metadata = metadata(pod);
-            metadata.put("labels", object(label, holds ? "true" : null));
+        var cost = deletionCostPatch(pod, label, isHolder);
+        if (pod.getMetadata().getLabels().containsKey(label) != isHolder || !cost.isEmpty()) {
+            var metadata = metadataWithUid(pod);
+            metadata.put("labels", object(label, isHolder ? "true" : null));
             if (!cost.isEmpty()) {
                 metadata.put("annotations", cost);
             }
@@ -63,7 +63,7 @@ public final class PodPatches {
      * Creates the metadata of a patch, with the pod's uid as a precondition. The API server then rejects the patch if
      * the pod has been replaced by another one of the same name.
      */
-    private static Map<String, @Nullable Object> metadata(Pod pod) {
+    private static Map<String, @Nullable Object> metadataWithUid(Pod pod) {
         return object("uid", pod.getMetadata().getUid());
     }
 
@@ -74,15 +74,15 @@ public final class PodPatches {
      * <p>The annotation may be wrong even if the label is right: if a pod loses two locks at once, each reconciliation
      * still sees the other lock's label.
      */
-    private static Map<String, @Nullable Object> deletionCost(Pod pod, String label, boolean holds) {
-        String cost = pod.getMetadata().getAnnotations().get(DELETION_COST);
+    private static Map<String, @Nullable Object> deletionCostPatch(Pod pod, String label, boolean holds) {
+        String cost = pod.getMetadata().getAnnotations().get(DELETION_COST_ANNOTATION);
         boolean isHolder = holds
                 || pod.getMetadata().getLabels().keySet().stream()
                         .anyMatch(other -> other.startsWith(PodContract.HOLDER_LABEL_PREFIX) && !other.equals(label));
         if (isHolder && cost == null) {
-            return object(DELETION_COST, HOLDERS_COST);
+            return object(DELETION_COST_ANNOTATION, HOLDER_DELETION_COST);
         }
-        return !isHolder && HOLDERS_COST.equals(cost) ? object(DELETION_COST, null) : object();
+        return !isHolder && HOLDER_DELETION_COST.equals(cost) ? object(DELETION_COST_ANNOTATION, null) : object();
     }
 
     /** Sets an annotation. Returns false if the pod was deleted, or replaced by another one of the same name. */
@@ -91,14 +91,14 @@ public final class PodPatches {
     }
 
     public void removeAnnotation(Pod pod, String name) {
-        var metadata = metadata(pod);
+        var metadata = metadataWithUid(pod);
         metadata.put("annotations", object(name, null));
         patch(pod, object("metadata", metadata));
     }
 
     /** Sets several annotations in one request. */
     public boolean annotate(Pod pod, Map<String, String> annotations) {
-        var metadata = metadata(pod);
+        var metadata = metadataWithUid(pod);
         metadata.put("annotations", annotations);
         return patch(pod, object("metadata", metadata));
     }
@@ -110,26 +110,26 @@ public final class PodPatches {
      * <p>A pod with the readiness gate also gets {@code Ready=False}. Its kubelet would do the same, but not if the
      * Kubernetes node is down, which Kubernetes notices only after about a minute.
      */
-    public void withdraw(String lock, Pod pod) {
-        withdraw(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
+    public void withdrawClaim(String lock, Pod pod) {
+        withdrawClaim(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
     }
 
-    /** Like {@link #withdraw}, for a claim that Redis contradicts. The sidecar's next report replaces the message. */
-    public void withdrawContradicted(String lock, Pod pod) {
-        withdraw(lock, pod, LockHolders.CONTRADICTED);
+    /** Like {@link #withdrawClaim}, for a claim that Redis contradicts. The sidecar's next report replaces the message. */
+    public void withdrawContradictedClaim(String lock, Pod pod) {
+        withdrawClaim(lock, pod, LockHolders.CONTRADICTED_MESSAGE);
     }
 
-    private void withdraw(String lock, Pod pod, String message) {
+    private void withdrawClaim(String lock, Pod pod, String message) {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
-        var metadata = metadata(pod);
+        var metadata = metadataWithUid(pod);
         metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());
         metadata.put(
                 "annotations",
                 object(PodContract.fencingTokenAnnotation(lock), null, PodContract.shardsAnnotation(lock), null));
         List<Object> conditions = new ArrayList<>();
-        conditions.add(unmet(PodContract.conditionType(lock), ConditionReasons.SUPERSEDED, message, now));
-        if (isGated(lock, pod)) {
-            conditions.add(unmet("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now));
+        conditions.add(falseCondition(PodContract.conditionType(lock), ConditionReasons.SUPERSEDED, message, now));
+        if (hasReadinessGate(lock, pod)) {
+            conditions.add(falseCondition("Ready", "ReadinessGatesNotReady", "it does not hold " + lock, now));
         }
         if (patch(pod, object("metadata", metadata, "status", object("conditions", conditions)))) {
             log.atInfo()
@@ -140,11 +140,11 @@ public final class PodPatches {
         }
     }
 
-    private static Object unmet(String type, String reason, String message, String now) {
+    private static Object falseCondition(String type, String reason, String message, String now) {
         return object("type", type, "status", "False", "reason", reason, "message", message, "lastTransitionTime", now);
     }
 
-    private static boolean isGated(String lock, Pod pod) {
+    private static boolean hasReadinessGate(String lock, Pod pod) {
         return pod.getSpec().getReadinessGates().stream()
                 .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
     }
@@ -166,9 +166,9 @@ public final class PodPatches {
                             .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), text));
             return true;
         } catch (KubernetesClientException e) {
-            boolean isAnotherPod = e.getCode() == INVALID
+            boolean isAnotherPod = e.getCode() == HTTP_UNPROCESSABLE_ENTITY
                     && Objects.requireNonNullElse(e.getMessage(), "").contains("metadata.uid");
-            if (e.getCode() != GONE && e.getCode() != CHANGED && !isAnotherPod) {
+            if (e.getCode() != HTTP_NOT_FOUND && e.getCode() != HTTP_CONFLICT && !isAnotherPod) {
                 throw e;
             }
             return false;

@@ -6,7 +6,7 @@ import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Instant;
@@ -41,31 +41,31 @@ public final class ShardClaims {
         List<Turn> history = Optional.ofNullable(resource.getStatus())
                 .map(DistributedLockStatus::history)
                 .orElse(List.of());
-        Map<Integer, Hold> byShard = new TreeMap<>();
+        Map<Integer, HeldLease> byShard = new TreeMap<>();
         List<Pod> claims = new ArrayList<>();
         for (Pod pod : pods) {
-            report(lock, pod).ifPresent(report -> {
-                if (isGone(lock, pod, report)) {
+            shardReport(lock, pod).ifPresent(report -> {
+                if (hasReportingSidecarExited(lock, pod, report)) {
                     claims.add(pod);
                 } else if (report.of() == count) {
                     claims.add(pod);
                     report.shards().stream()
                             .filter(owned -> !isSuperseded(owned, history))
-                            .map(owned -> new Hold(
+                            .map(owned -> new HeldLease(
                                     pod,
                                     owned.shard(),
                                     owned.token(),
                                     owned.since().toString()))
-                            .forEach(hold -> byShard.merge(hold.slot(), hold, ShardClaims::later));
+                            .forEach(heldLease -> byShard.merge(heldLease.slot(), heldLease, ShardClaims::newerLease));
                 }
             });
         }
-        byShard.values().forEach(hold -> claims.removeIf(pod -> name(pod).equals(name(hold.pod()))));
+        byShard.values().forEach(heldLease -> claims.removeIf(pod -> name(pod).equals(name(heldLease.pod()))));
         return new LockHolders(
                 lock,
                 List.copyOf(byShard.values()),
                 claims,
-                pods.stream().filter(pod -> !LockHolders.isOver(pod)).toList(),
+                pods.stream().filter(pod -> !LockHolders.isTerminated(pod)).toList(),
                 pods);
     }
 
@@ -73,7 +73,7 @@ public final class ShardClaims {
      * The shards that the pod reports in its annotation. The annotation counts only while the pod's condition is true,
      * because a copy of the pod would have the annotation but not the condition.
      */
-    public static Optional<ShardReport> report(String lock, Pod pod) {
+    public static Optional<ShardReport> shardReport(String lock, Pod pod) {
         return LockHolders.condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(_ -> pod.getMetadata().getAnnotations().get(PodContract.shardsAnnotation(lock)))
@@ -84,8 +84,8 @@ public final class ShardClaims {
      * Returns the lease with the greater token. Equal tokens occur only if users write them; the pod name then breaks
      * the tie, so that the status is deterministic.
      */
-    private static Hold later(Hold one, Hold other) {
-        Comparator<Hold> order = Comparator.comparingLong(Hold::token).thenComparing(hold -> name(hold.pod()));
+    private static HeldLease newerLease(HeldLease one, HeldLease other) {
+        Comparator<HeldLease> order = Comparator.comparingLong(HeldLease::token).thenComparing(heldLease -> name(heldLease.pod()));
         return order.compare(one, other) >= 0 ? one : other;
     }
 
@@ -105,7 +105,7 @@ public final class ShardClaims {
      * Whether the sidecar that wrote this report has exited since. The condition's transition time does not change when
      * shards come and go, so the report is dated by the latest of that time and its shards' acquisition times.
      */
-    private static boolean isGone(String lock, Pod pod, ShardReport report) {
+    private static boolean hasReportingSidecarExited(String lock, Pod pod, ShardReport report) {
         String written = Stream.concat(
                         LockHolders.condition(lock, pod)
                                 .map(PodCondition::getLastTransitionTime)
@@ -115,7 +115,7 @@ public final class ShardClaims {
                 .max(Comparator.naturalOrder())
                 .map(Instant::toString)
                 .orElse(null);
-        return LockHolders.isOver(pod) || LockHolders.hasSidecarEndedSince(written, pod);
+        return LockHolders.isTerminated(pod) || LockHolders.hasSidecarExitedSince(written, pod);
     }
 
     private static String name(Pod pod) {

@@ -46,6 +46,6 @@ class ReleasedHandOversTest {
     }
 
     private Set<Flag> flags(String pod) {
-        return LockHolders.message("payments", version.object(Pod.class, pod)).flags();
+        return LockHolders.conditionMessage("payments", version.object(Pod.class, pod)).flags();
     }
 }

@@ -240,7 +240,7 @@ class SuccessionTest {
         int moves = 0;
         for (int seed = 0; seed < 500; seed++) {
             ContestedLock lock = random(new Random(seed), false);
-            RankedPod last = lock.plan().holder(lock.plan().pods().holds().getFirst());
+            RankedPod last = lock.plan().holder(lock.plan().pods().leases().getFirst());
             for (PlannedHandover plannedHandover : lock.run(ofDays(1)).requestedHandovers) {
                 RankedPod next = plannedHandover.successor();
                 assertThat(level(next)).as("seed %d", seed).isLessThan(level(last));

@@ -30,7 +30,7 @@ class UnreadyHolderTest {
 
     private static String why(ContestedLock lock) {
         Succession plan = lock.plan();
-        return plan.whyUnreadyHolderStays(plan.pods().holds().getFirst()).orElse("");
+        return plan.whyUnreadyHolderStays(plan.pods().leases().getFirst()).orElse("");
     }
 
     private static void assertMovesAfter(int seconds, String move, ContestedLock lock) {

@@ -21,8 +21,8 @@ class LockHoldersTest {
         LockHolders lockHolders =
                 LockHolders.of("payments", List.of(holding("a", 7, SINCE, null), holding("b", 9, SINCE, null)));
 
-        assertThat(lockHolders.holds().getFirst().token()).isEqualTo(9);
-        assertThat(lockHolders.claims())
+        assertThat(lockHolders.leases().getFirst().token()).isEqualTo(9);
+        assertThat(lockHolders.staleClaimants())
                 .singleElement()
                 .satisfies(pod -> assertThat(pod.getMetadata().getName()).isEqualTo("a"));
     }
@@ -36,8 +36,8 @@ class LockHoldersTest {
 
         LockHolders lockHolders = LockHolders.of("payments", List.of(superseded, second, first));
 
-        assertThat(lockHolders.pods()).containsExactly(first, second);
-        assertThat(lockHolders.claims()).containsExactly(superseded);
+        assertThat(lockHolders.holderPods()).containsExactly(first, second);
+        assertThat(lockHolders.staleClaimants()).containsExactly(superseded);
     }
 
     private static Pod annotated(Pod pod, String token) {
@@ -52,7 +52,7 @@ class LockHoldersTest {
     void aSidecarThatHasEndedHoldsNothing() {
         Pod ended = holding("a", 7, SINCE, "2026-01-01T12:00:05Z");
 
-        assertThat(LockHolders.of("payments", List.of(ended)).holds()).isEmpty();
+        assertThat(LockHolders.of("payments", List.of(ended)).leases()).isEmpty();
     }
 
     /** The API server does not require the time of a condition. */
@@ -61,7 +61,7 @@ class LockHoldersTest {
         Pod untimed = holding("a", 7, null, "2026-01-01T12:00:05Z");
 
         assertThat(LockHolders.of("payments", List.of(untimed))
-                        .holds()
+                        .leases()
                         .getFirst()
                         .token())
                 .isEqualTo(7);
@@ -72,7 +72,7 @@ class LockHoldersTest {
         Pod annotated = annotated(holding("a", 7, SINCE, null), "many");
 
         assertThat(LockHolders.of("payments", List.of(annotated))
-                        .holds()
+                        .leases()
                         .getFirst()
                         .token())
                 .isZero();
@@ -97,11 +97,11 @@ class LockHoldersTest {
                 .endStatus()
                 .build();
 
-        assertThat(LockHolders.of("payments", List.of(pod)).holds())
+        assertThat(LockHolders.of("payments", List.of(pod)).leases())
                 .singleElement()
-                .satisfies(hold -> {
-                    assertThat(hold.token()).isEqualTo(token);
-                    assertThat(hold.slot()).isEqualTo(slot);
+                .satisfies(heldLease -> {
+                    assertThat(heldLease.token()).isEqualTo(token);
+                    assertThat(heldLease.slot()).isEqualTo(slot);
                 });
     }
 
@@ -130,9 +130,9 @@ class LockHoldersTest {
         Pod pending =
                 without.edit().editStatus().withPhase("Pending").endStatus().build();
 
-        assertThat(LockHolders.of("payments", List.of(crashed, without)).howToGetCandidates())
+        assertThat(LockHolders.of("payments", List.of(crashed, without)).noCandidatesAdvice())
                 .startsWith("pod b has no sidecar");
-        assertThat(LockHolders.of("payments", List.of(crashed, pending)).howToGetCandidates())
+        assertThat(LockHolders.of("payments", List.of(crashed, pending)).noCandidatesAdvice())
                 .startsWith("label pods");
     }
 

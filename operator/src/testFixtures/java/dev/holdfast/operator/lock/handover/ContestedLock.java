@@ -127,9 +127,9 @@ final class ContestedLock {
 
     /** The last holder of the slot campaigns again. */
     ContestedLock acquire(String pod, int slot) {
-        LockHolders.of(NAME, pods.values()).holds().stream()
-                .filter(hold -> hold.slot() == slot)
-                .forEach(hold -> campaign(hold.pod().getMetadata().getName()));
+        LockHolders.of(NAME, pods.values()).leases().stream()
+                .filter(heldLease -> heldLease.slot() == slot)
+                .forEach(heldLease -> campaign(heldLease.pod().getMetadata().getName()));
         token++;
         history.replaceAll(term -> term.until() == null && Objects.equals(term.slot(), slot)
                 ? new Turn(term.pod(), slot, term.fencingToken(), term.since(), now.toString(), "Released", null)

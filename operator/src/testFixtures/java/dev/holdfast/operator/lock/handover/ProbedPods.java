@@ -63,8 +63,8 @@ final class ProbedPods {
             if (probe() || !next.isAfter(lock.now())) {
                 Succession plan = lock.run(Duration.ZERO).plan();
                 next = plan.nextDueTime().orElse(Instant.MAX);
-                onHolders(plan.pods().holds().stream()
-                        .map(hold -> plan.holder(hold).name())
+                onHolders(plan.pods().leases().stream()
+                        .map(heldLease -> plan.holder(heldLease).name())
                         .toList());
             }
             lock.advanceClock(Duration.ofSeconds(PERIOD_SECONDS));

@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
  * <p>All locks of a pod are reconciled at the same time, and the API server retries a patch whenever a concurrent one
  * wins. Without batching, its work would grow with the square of the number of locks.
  */
-final class PatchBatches {
+final class PodPatchBatcher {
 
     /** The latest batch for each pod uid and resource version, until its response has arrived. Guarded by this. */
-    private final Map<String, Batch> latest = new HashMap<>();
+    private final Map<String, Batch> latestBatches = new HashMap<>();
 
     private static final class Batch {
         private Map<?, ?> patch = Map.of();
@@ -41,9 +41,9 @@ final class PatchBatches {
         Batch before;
         Batch batch;
         synchronized (this) {
-            before = latest.get(key);
+            before = latestBatches.get(key);
             batch = before == null || before.isSent ? new Batch() : before;
-            latest.put(key, batch);
+            latestBatches.put(key, batch);
             batch.patch = merge(batch.patch, patch);
         }
         if (batch != before) {
@@ -70,7 +70,7 @@ final class PatchBatches {
             batch.response.completeExceptionally(e);
         }
         synchronized (this) {
-            latest.remove(key, batch);
+            latestBatches.remove(key, batch);
         }
     }
 
@@ -83,7 +83,7 @@ final class PatchBatches {
             } else if (merged.get(name) instanceof List<?> before && value instanceof List<?> conditions) {
                 List<Object> all = new ArrayList<>(before);
                 all.removeIf(
-                        old -> conditions.stream().anyMatch(now -> type(now).equals(type(old))));
+                        old -> conditions.stream().anyMatch(added -> conditionType(added).equals(conditionType(old))));
                 all.addAll(conditions);
                 merged.put(name, all);
             } else {
@@ -93,7 +93,7 @@ final class PatchBatches {
         return merged;
     }
 
-    private static String type(Object condition) {
+    private static String conditionType(Object condition) {
         return String.valueOf(((Map<?, ?>) condition).get("type"));
     }
 }

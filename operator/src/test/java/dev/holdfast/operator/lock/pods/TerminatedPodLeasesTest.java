@@ -8,7 +8,7 @@ import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class EndedPodsTest {
+class TerminatedPodLeasesTest {
     private static final String RUNS = "running: {}";
     private static final String STOPPING = "status: 'False', reason: NotHeld, message: stopping";
 
@@ -23,18 +23,18 @@ class EndedPodsTest {
     """)
     void leaseIsReleasedOnlyWhenTheKubeletHasSeenAllContainersEnd(
             String phase, String sidecar, String application, int released) {
-        EndedPods ended = new EndedPods();
+        TerminatedPodLeases ended = new TerminatedPodLeases();
         Pod stopping = pod("Running", STOPPING, RUNS, RUNS);
         ended.onUpdate(pod("Running", "status: 'True', message: holds pay with fencing token 7", RUNS, RUNS), stopping);
-        assertThat(ended.take("shop", "pay")).isEmpty();
+        assertThat(ended.drainTerminated("shop", "pay")).isEmpty();
 
         ended.onUpdate(stopping, pod(phase, STOPPING, sidecar, application));
 
-        assertThat(ended.take("other", "pay")).isEmpty();
-        assertThat(ended.take("shop", "pay"))
+        assertThat(ended.drainTerminated("other", "pay")).isEmpty();
+        assertThat(ended.drainTerminated("shop", "pay"))
                 .hasSize(released)
-                .allMatch(new EndedPods.LastLeases("a", Map.of(0, 7L), true)::equals);
-        assertThat(ended.take("shop", "pay")).isEmpty();
+                .allMatch(new TerminatedPodLeases.LastLeases("a", Map.of(0, 7L), true)::equals);
+        assertThat(ended.drainTerminated("shop", "pay")).isEmpty();
     }
 
     private static Pod pod(String phase, String holds, String sidecar, String application) {

@@ -10,8 +10,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
-class PatchBatchesTest {
-    private final PatchBatches batches = new PatchBatches();
+class PodPatchBatcherTest {
+    private final PodPatchBatcher batches = new PodPatchBatcher();
     private final List<String> requests = new CopyOnWriteArrayList<>();
     private final List<Throwable> failures = new CopyOnWriteArrayList<>();
     private final List<Thread> callers = new ArrayList<>();

@@ -1,0 +1,67 @@
+package dev.holdfast.operator.lock.pods;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Tracks the leases of terminating pods, so that the operator can release them once the kubelet reports that all
+ * containers have exited. By then the application can no longer work, but the sidecar can no longer release anything
+ * either. This is best effort: a lease that is missed or evicted here simply expires later. Thread-safe.
+ */
+public final class TerminatedPodLeases {
+    private static final int MAX_TRACKED_PODS = 256;
+
+    /** The tracked leases by pod and lock, the least recently updated first. */
+    private final LinkedHashMap<PodLockKey, LastLeases> leasesByPod = new LinkedHashMap<>();
+
+    private record PodLockKey(String namespace, String lock, String podUid) {}
+
+    /**
+     * The leases that a terminating pod held last. Usually its sidecar has already released them.
+     *
+     * @param tokens the fencing tokens by slot or shard
+     * @param haveContainersExited whether all containers of the pod have exited
+     */
+    public record LastLeases(String pod, Map<Integer, Long> tokens, boolean haveContainersExited) {}
+
+    public synchronized void onUpdate(Pod before, Pod updated) {
+        if (!before.getMetadata().getUid().equals(updated.getMetadata().getUid()) || LockHolders.haveAllContainersExited(before)) {
+            return;
+        }
+        for (String lock : LockHolders.locksOf(updated)) {
+            boolean isStopping = LockHolders.notHeldCause(lock, updated).equals(Optional.of(Cause.STOPPING));
+            if (isStopping || LockHolders.isTerminated(updated) || updated.getMetadata().getDeletionTimestamp() != null) {
+                PodLockKey podLockKey = new PodLockKey(
+                        updated.getMetadata().getNamespace(),
+                        lock,
+                        updated.getMetadata().getUid());
+                Map<Integer, Long> tokens = LockHolders.reportedTokens(lock, before);
+                Optional.ofNullable(leasesByPod.get(podLockKey)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
+                if (!tokens.isEmpty()) {
+                    leasesByPod.putLast(podLockKey, new LastLeases(updated.getMetadata().getName(), tokens, LockHolders.haveAllContainersExited(updated)));
+                }
+                if (leasesByPod.size() > MAX_TRACKED_PODS) {
+                    leasesByPod.pollFirstEntry();
+                }
+            }
+        }
+    }
+
+    /**
+     * Removes and returns the leases of those pods of a lock whose containers have all exited. The leases may belong to
+     * a deleted lock of the same name.
+     */
+    public synchronized List<LastLeases> drainTerminated(String namespace, String lock) {
+        List<PodLockKey> ended = leasesByPod.entrySet().stream()
+                .filter(it -> it.getValue().haveContainersExited
+                        && it.getKey().lock.equals(lock)
+                        && it.getKey().namespace.equals(namespace))
+                .map(Map.Entry::getKey)
+                .toList();
+        return ended.stream().map(leasesByPod::remove).toList();
+    }
+}
