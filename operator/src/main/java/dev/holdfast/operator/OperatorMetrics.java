@@ -87,12 +87,12 @@ final class OperatorMetrics {
                 "holdfast.crowded.node.sets",
                 "Node sets with a majority of their Redis nodes on one Kubernetes node",
                 leaderLoops,
-                loops -> loops.nodeSetReconciler.crowdedSets());
+                loops -> loops.nodeSetReconciler.countColocatedMajoritySets());
         registerCountGauge(
                 "holdfast.exhausted.node.sets",
                 "Node sets whose memory or connections are used up",
                 leaderLoops,
-                loops -> loops.nodeSetReconciler.exhaustedSets());
+                loops -> loops.nodeSetReconciler.countCapacityExhaustedSets());
         registerCountGauge(
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",

@@ -2,7 +2,7 @@ package dev.holdfast.operator;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.CapacityCondition;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Optional;
@@ -28,7 +28,7 @@ final class PreviousInstallation {
      * @param pods the injected pods that have not terminated
      */
     static Optional<String> findConflict(String operatorNamespace, Stream<RedisNodeSet> sets, Stream<Pod> pods) {
-        List<String> namespaces = sets.filter(Capacity::isShownBy)
+        List<String> namespaces = sets.filter(CapacityCondition::isPresentIn)
                 .map(set -> set.getMetadata().getNamespace())
                 .toList();
         if (namespaces.isEmpty() || namespaces.contains(operatorNamespace)) {

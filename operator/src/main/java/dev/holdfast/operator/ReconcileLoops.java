@@ -13,7 +13,7 @@ import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
@@ -119,7 +119,7 @@ final class ReconcileLoops implements AutoCloseable {
                 client,
                 yieldingClient,
                 sharedSets,
-                sources -> new TenantDirectory(sources, yieldingClient, namespaceNodeSets, wallClock, settings),
+                directoryContext -> new TenantDirectory(directoryContext, yieldingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
                 watches::areCurrent,
                 settings);
@@ -131,11 +131,11 @@ final class ReconcileLoops implements AutoCloseable {
                 settings,
                 namespaceNodeSets::getOrCreateNodes,
                 namespaceNodeSets::ensureLeaseBoundCovers,
-                new OwnNodeSet(client, ownNodeSet),
+                new DedicatedNodeSetCreator(client, ownNodeSet),
                 new NodeBars(yieldingClient, nodeSetReconciler::credentials),
                 sharedSets);
         this.lockController = register(lockReconciler, served);
-        this.nodeSetController = register(nodeSetReconciler, served.isEmpty() ? served : settings.watched(served));
+        this.nodeSetController = register(nodeSetReconciler, served.isEmpty() ? served : settings.watchedNamespaces(served));
         this.rollbackGuardPoller = new Poller(
                 "rollback-guard",
                 Duration.ofSeconds(1),
@@ -300,7 +300,7 @@ final class ReconcileLoops implements AutoCloseable {
                 : null;
         Optional.ofNullable(cluster)
                 .filter(ReconcileLoops::hasAdmittedNodes)
-                .ifPresentOrElse(nodeSetReconciler::watchAsStandby, nodeSetReconciler::pauseWatch);
+                .ifPresentOrElse(nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyWatch);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
@@ -375,7 +375,7 @@ final class ReconcileLoops implements AutoCloseable {
         lockController.stop();
         nodeSetController.stop();
         operator.stop(); // Waits for the running reconciliations.
-        nodeSetReconciler.endWatch();
+        nodeSetReconciler.stopStandbyWatch();
         sharedSets.close();
         namespaceNodeSets.stop();
         // The client stays open, because a lock engine may outlive these loops and still use it to read a lease bound.

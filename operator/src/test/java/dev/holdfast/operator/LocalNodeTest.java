@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.certificates.OpensslAuthority;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -115,12 +115,12 @@ class LocalNodeTest {
         assertThat(namespace.nodeSetCondition("eu", "Ready").getReason()).isEqualTo("Ready");
         assertThat(namespace.nodeSetCondition("eu", "ClustersAgree").getReason())
                 .isEmpty();
-        assertThat(LockNodes.of(namespace.nodeSet("eu"), "waw"))
+        assertThat(NodeSetResolution.of(namespace.nodeSet("eu"), "waw"))
                 .isInstanceOfSatisfying(
-                        LockNodes.Waiting.class, it -> assertThat(it.reason()).isEqualTo("ClusterNameMissing"));
-        assertThat(LockNodes.of(namespace.nodeSet("eu"), "fra"))
+                        NodeSetResolution.Waiting.class, it -> assertThat(it.reason()).isEqualTo("ClusterNameMissing"));
+        assertThat(NodeSetResolution.of(namespace.nodeSet("eu"), "fra"))
                 .isInstanceOfSatisfying(
-                        LockNodes.Ready.class,
+                        NodeSetResolution.Ready.class,
                         it -> assertThat(it.nodes().durable()).isTrue());
 
         loops.close();
@@ -199,9 +199,9 @@ class LocalNodeTest {
 
         assertThat(namespace.list(StatefulSet.class)).isEmpty();
         assertThat(namespace.list(Service.class)).isEmpty();
-        assertThat(LockNodes.of(namespace.nodeSet("eu"), "fra"))
+        assertThat(NodeSetResolution.of(namespace.nodeSet("eu"), "fra"))
                 .isInstanceOfSatisfying(
-                        LockNodes.Ready.class,
+                        NodeSetResolution.Ready.class,
                         it -> assertThat(it.nodes().durable()).isFalse());
     }
 

@@ -11,8 +11,8 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.CertificateRenewal;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.ClusterRedis;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
@@ -160,7 +160,7 @@ class NamespaceNodeSetsTest {
     @Test
     void allNamespacesLockOnSharedNodes() throws Exception {
         Ready answer = provide(shop);
-        assertThat(answer.quorum()).isTrue();
+        assertThat(answer.hasQuorum()).isTrue();
         assertThat(answer.summary()).isEqualTo("3 of 3 Redis nodes vote");
         assertThat(provide(shop)).isEqualTo(answer);
         assertThat(provide(bank).nodes().uid()).isNotEqualTo(answer.nodes().uid());
@@ -327,7 +327,7 @@ class NamespaceNodeSetsTest {
         loops = loops(redis.nodes());
 
         await().during(Duration.ofSeconds(4)).atMost(AWAIT_TIMEOUT).until(() -> writes() == before);
-        assertThat(provide(shop).quorum()).isTrue();
+        assertThat(provide(shop).hasQuorum()).isTrue();
     }
 
     private boolean isQuiet() {
@@ -346,7 +346,7 @@ class NamespaceNodeSetsTest {
     /** There are more calls than threads, and all wait for the one that calls Redis. */
     @Test
     void manyLocksOfANamespaceGetNodesAtOnce() throws Exception {
-        Set<LockNodes> answers = ConcurrentHashMap.newKeySet();
+        Set<NodeSetResolution> answers = ConcurrentHashMap.newKeySet();
         CountDownLatch answered = new CountDownLatch(100);
         for (int i = 0; i < 100; i++) {
             loops.threads.executor.execute(() -> {
@@ -440,12 +440,12 @@ class NamespaceNodeSetsTest {
 
         Ready answer = provide(shop);
 
-        assertThat(answer.quorum()).isTrue();
+        assertThat(answer.hasQuorum()).isTrue();
         assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
         assertThat(loops.namespaceNodeSets.getOrCreateNodes(bank.name()))
                 .isInstanceOfSatisfying(
-                        LockNodes.Waiting.class,
+                        NodeSetResolution.Waiting.class,
                         waiting -> assertThat(waiting.reason()).isEqualTo("NoQuorum"));
         assertThat(users()).doesNotContain(bank.name());
     }
@@ -530,7 +530,7 @@ class NamespaceNodeSetsTest {
             }
         });
         try {
-            assertThat(provide(bank).quorum()).isTrue();
+            assertThat(provide(bank).hasQuorum()).isTrue();
         } finally {
             isOver.set(true);
             owner.join();

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import com.marcnuri.helm.DryRun;
 import com.marcnuri.helm.Helm;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.CapacityCondition;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.client.dsl.Deletable;
@@ -125,7 +125,7 @@ class PreviousInstallationTest {
             // From now on, the old set stops no replica.
             await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
-                            !Capacity.isShownBy(server.client().resource(old).get()));
+                            !CapacityCondition.isPresentIn(server.client().resource(old).get()));
         }
     }
 

@@ -4,7 +4,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
-import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.operator.nodeset.Tenants;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.EarlyAdmission;
@@ -38,22 +38,22 @@ record ClusterWideTenants(
     }
 
     @Override
-    public boolean isPasswordChanging(NodeFiles files) {
+    public boolean isRotatingPassword(NodeFiles files) {
         return secrets.isPasswordChanging(set, files);
     }
 
     @Override
-    public boolean areInAllNamespaces() {
+    public boolean spansAllNamespaces() {
         return true;
     }
 
     @Override
-    public List<Node> addVotes(List<Node> seen, Set<String> ready) {
+    public List<Node> mergeLogicalSetVotes(List<Node> seen, Set<String> ready) {
         return namespaceNodeSets.refreshVotes(seen, ready);
     }
 
     @Override
-    public Set<String> withoutAllVotes() {
+    public Set<String> logicalSetsMissingVotes() {
         return namespaceNodeSets.setsWithMissingVotes();
     }
 
@@ -63,20 +63,20 @@ record ClusterWideTenants(
     }
 
     @Override
-    public void expectQuorums(Map<String, Instant> byUid) {
+    public void recordExpectedQuorumTimes(Map<String, Instant> byUid) {
         namespaceNodeSets.expectQuorums(byUid);
     }
 
     @Override
-    public Optional<Capacity> fit() {
+    public Optional<CapacityCondition> capacityCondition() {
         return Optional.of(namespaceNodeSets
                 .watchLoad(requestReconcile)
                 .orElseGet(() ->
-                        Capacity.ofPods(namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
+                        CapacityCondition.forPodCount(namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
     }
 
     @Override
-    public String usage() {
+    public String usageMessage() {
         long count = locks.list(lock -> lock.getSpec().nodeSet() == null)
                 .map(lock -> lock.getMetadata().getNamespace())
                 .distinct()
@@ -85,7 +85,7 @@ record ClusterWideTenants(
     }
 
     @Override
-    public boolean isSettled() {
+    public boolean hasNoPendingRemovals() {
         return namespaceNodeSets.isNamespaceCleanupComplete();
     }
 }

@@ -6,9 +6,9 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.SecretStore.NamespaceState;
-import dev.holdfast.operator.nodeset.Capacity;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.CapacityCondition;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
@@ -152,7 +152,7 @@ public final class NamespaceNodeSets {
     }
 
     /** Returns the Redis nodes for a namespace's locks, and creates its logical set if there is none. Idempotent. */
-    public LockNodes getOrCreateNodes(String namespace) {
+    public NodeSetResolution getOrCreateNodes(String namespace) {
         RedisSnapshot redisSnapshot = awaitFirstInspection();
         if (redisSnapshot == null || !redisSnapshot.isAdmitted) {
             return new Waiting("NodeSetStarting", "the cluster's Redis is starting");
@@ -173,7 +173,7 @@ public final class NamespaceNodeSets {
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
         }
         String uid = user.get().uid();
-        LockNodes.Ready ready = LockNodes.ready(redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
+        NodeSetResolution.Ready ready = NodeSetResolution.ready(redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
                 .withQuorumExpectedAt(quorumsExpectedAt.get(uid));
         return loadMonitor.shortage().map(it -> it.applyTo(ready, namespace)).orElse(ready);
     }
@@ -450,7 +450,7 @@ public final class NamespaceNodeSets {
      * Starts or updates the load monitoring of the Redis nodes. Returns their current shortage of memory or
      * connections, if any, and runs {@code onChange} whenever that changes.
      */
-    Optional<Capacity> watchLoad(Runnable onChange) {
+    Optional<CapacityCondition> watchLoad(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         SharedNodes shared = redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         loadMonitor.startMonitoring(shared.set(redisSnapshot.set.getMetadata().getUid()), shared.resolver(), redisSnapshot.files.users(), onChange);

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.operator.api.Poller;
-import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.redlock.redis.NodeLoad;
 import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
@@ -47,7 +47,7 @@ final class RedisLoadMonitor implements AutoCloseable {
         Optional<ResourceShortage> found = ResourceShortage.of(load.check(current.nodes, current.resolver), current.users);
         pollsWithoutShortage = found.isPresent() ? 0 : pollsWithoutShortage + 1;
         Optional<ResourceShortage> reported = found.or(() -> shortage.filter(
-                last -> last.condition().reason().equals(Capacity.NO_CONNECTIONS) && pollsWithoutShortage < CONNECTION_SHORTAGE_RETENTION_POLLS));
+                last -> last.condition().reason().equals(CapacityCondition.REASON_TOO_MANY_CONNECTIONS) && pollsWithoutShortage < CONNECTION_SHORTAGE_RETENTION_POLLS));
         if (!reported.equals(shortage)) {
             shortage = reported;
             current.onChange.run();

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.access;
 
-import dev.holdfast.operator.nodeset.Capacity;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.CapacityCondition;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.redlock.redis.NodeLoad.Load;
 import dev.holdfast.redlock.redis.NodeUser;
 import java.util.List;
@@ -14,7 +14,7 @@ import java.util.function.Predicate;
  * @param blockedNamespaces the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
  * @param blocksAllNamespaces whether the memory reserve for the other namespaces is used up too
  */
-record ResourceShortage(Capacity condition, List<String> blockedNamespaces, boolean blocksAllNamespaces) {
+record ResourceShortage(CapacityCondition condition, List<String> blockedNamespaces, boolean blocksAllNamespaces) {
     static Optional<ResourceShortage> of(List<Load> loads, List<NodeUser> users) {
         List<Load> full = loads.stream().filter(Load::isFull).toList();
         if (!full.isEmpty()) {
@@ -26,7 +26,7 @@ record ResourceShortage(Capacity condition, List<String> blockedNamespaces, bool
                     + (blocksAllNamespaces ? ", and no lock can be acquired" : ", and other locks use its reserve")
                     + "; write fewer keys, or raise clusterNodeSet.resources.limits.memory of the chart";
             return Optional.of(new ResourceShortage(
-                    new Capacity(Capacity.FULL, message),
+                    new CapacityCondition(CapacityCondition.REASON_NODES_FULL, message),
                     full.size() * 2 >= loads.size() ? large : List.of(),
                     blocksAllNamespaces));
         }
@@ -38,7 +38,7 @@ record ResourceShortage(Capacity condition, List<String> blockedNamespaces, bool
         return loads.stream()
                 .filter(Load::lacksConnections)
                 .findAny()
-                .map(_ -> new ResourceShortage(new Capacity(Capacity.NO_CONNECTIONS, message), List.of(), false));
+                .map(_ -> new ResourceShortage(new CapacityCondition(CapacityCondition.REASON_TOO_MANY_CONNECTIONS, message), List.of(), false));
     }
 
     private static List<String> namespacesAtFault(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
@@ -57,9 +57,9 @@ record ResourceShortage(Capacity condition, List<String> blockedNamespaces, bool
      * Adds this shortage to the node status that a namespace's locks report. A blocked namespace is reported as having
      * no quorum.
      */
-    LockNodes.Ready applyTo(LockNodes.Ready nodes, String namespace) {
+    NodeSetResolution.Ready applyTo(NodeSetResolution.Ready nodes, String namespace) {
         return blocksAllNamespaces || blockedNamespaces.contains(namespace)
-                ? new LockNodes.Ready(nodes.nodes(), false, condition.message())
-                : new LockNodes.Ready(nodes.nodes(), nodes.quorum(), nodes.summary() + "; " + condition.message());
+                ? new NodeSetResolution.Ready(nodes.nodes(), false, condition.message())
+                : new NodeSetResolution.Ready(nodes.nodes(), nodes.hasQuorum(), nodes.summary() + "; " + condition.message());
     }
 }

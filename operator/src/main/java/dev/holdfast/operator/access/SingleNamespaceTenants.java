@@ -4,7 +4,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
-import dev.holdfast.operator.nodeset.Capacity;
+import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.operator.nodeset.Tenants;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.redis.NodeUser;
@@ -41,32 +41,32 @@ record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, Informer
     }
 
     @Override
-    public boolean isPasswordChanging(NodeFiles files) {
+    public boolean isRotatingPassword(NodeFiles files) {
         return secrets.isPasswordChanging(set, files);
     }
 
     @Override
-    public boolean areInAllNamespaces() {
+    public boolean spansAllNamespaces() {
         return false;
     }
 
     @Override
-    public List<Node> addVotes(List<Node> seen, Set<String> ready) {
+    public List<Node> mergeLogicalSetVotes(List<Node> seen, Set<String> ready) {
         return seen;
     }
 
     @Override
-    public Set<String> withoutAllVotes() {
+    public Set<String> logicalSetsMissingVotes() {
         return Set.of();
     }
 
     @Override
-    public Optional<Capacity> fit() {
+    public Optional<CapacityCondition> capacityCondition() {
         return Optional.empty();
     }
 
     @Override
-    public String usage() {
+    public String usageMessage() {
         List<String> names = locks.getSecondaryResources(set).stream()
                 .map(lock -> lock.getMetadata().getName())
                 .sorted()
@@ -81,7 +81,7 @@ record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, Informer
     }
 
     @Override
-    public boolean isSettled() {
+    public boolean hasNoPendingRemovals() {
         return true;
     }
 }

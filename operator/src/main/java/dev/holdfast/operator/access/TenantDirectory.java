@@ -13,7 +13,7 @@ import java.time.Clock;
  */
 public final class TenantDirectory implements Tenants.Directory {
 
-    private final Tenants.Sources sources;
+    private final Tenants.DirectoryContext directoryContext;
     private final NamespaceNodeSets namespaceNodeSets;
     private final NodeSetSettings settings;
     private final NodeSetSecrets secrets;
@@ -22,32 +22,32 @@ public final class TenantDirectory implements Tenants.Directory {
      * @param wallClock measures how long a changed Secret has had to propagate to pods
      */
     public TenantDirectory(
-            Tenants.Sources sources,
+            Tenants.DirectoryContext directoryContext,
             NodeClient nodes,
             NamespaceNodeSets namespaceNodeSets,
             Clock wallClock,
             NodeSetSettings settings) {
-        this.sources = sources;
+        this.directoryContext = directoryContext;
         this.namespaceNodeSets = namespaceNodeSets;
         this.settings = settings;
         this.secrets = new NodeSetSecrets(
-                sources.sets(),
-                sources.secrets(),
+                directoryContext.sets(),
+                directoryContext.secrets(),
                 nodes,
-                sources.events(),
+                directoryContext.events(),
                 wallClock,
                 settings.secretPropagationTimeout());
     }
 
     @Override
     public Tenants of(RedisNodeSet set) {
-        return settings.isForAll(set)
+        return settings.isClusterNodeSet(set)
                 ? new ClusterWideTenants(
                         set,
                         secrets,
-                        sources.locks(),
+                        directoryContext.locks(),
                         namespaceNodeSets,
-                        () -> sources.reconcile().accept(ResourceID.fromResource(set)))
-                : new SingleNamespaceTenants(set, secrets, sources.locks());
+                        () -> directoryContext.reconcile().accept(ResourceID.fromResource(set)))
+                : new SingleNamespaceTenants(set, secrets, directoryContext.locks());
     }
 }

@@ -89,7 +89,7 @@ final class LockEventSources {
         podInformer = pods;
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
-                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSetSettings.watched(informer.getNamespaces());
+                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSetSettings.watchedNamespaces(informer.getNamespaces());
         InformerEventSource<RedisNodeSet, DistributedLock> sets = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)

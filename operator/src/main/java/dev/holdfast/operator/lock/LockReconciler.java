@@ -13,9 +13,9 @@ import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
 import dev.holdfast.operator.watches.Watches;
@@ -71,7 +71,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param extendQuarantine called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
      *     the old and new Secret, to make the set's quarantine long enough for both; may block
-     * @param ownNodeSet creates the node set of a namespace that requests its own Redis nodes
+     * @param dedicatedNodeSetCreator creates the node set of a namespace that requests its own Redis nodes
      * @param lockAdmin sets pause markers on the Redis nodes, and reads the holders from them
      * @param sharedSets provides the state of a lock in other clusters
      */
@@ -81,9 +81,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             LongSupplier nanoClock,
             Watches watches,
             NodeSetSettings nodeSets,
-            Function<String, LockNodes> clusterNodes,
+            Function<String, NodeSetResolution> clusterNodes,
             BiConsumer<String, List<Secret>> extendQuarantine,
-            OwnNodeSet ownNodeSet,
+            DedicatedNodeSetCreator dedicatedNodeSetCreator,
             NodeBars lockAdmin,
             SharedSets sharedSets) {
         this.watches = watches;
@@ -108,7 +108,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSets,
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
-                new LockResourceApplier(ownNodeSet, patches, extendQuarantine, nodeSets.sidecarImage()),
+                new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine, nodeSets.sidecarImage()),
                 new HandoverRequester(client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),
                 new VolumeRefresher(patches, wallClock),

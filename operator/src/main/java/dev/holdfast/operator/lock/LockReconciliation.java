@@ -20,8 +20,8 @@ import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
@@ -130,7 +130,7 @@ final class LockReconciliation {
             // pod, which could become a second holder with the old configuration.
             lockLayout = chooseLayout(LockHolders.of(name, listPodsFromApiServer()), sharedSetNotNamed);
         }
-        LockNodes nodes = lockLayout.nodes();
+        NodeSetResolution nodes = lockLayout.nodes();
         releaseLeasesOfTerminatedPods(nodes);
         boolean isPaused = lock.getSpec().suspends() || lockLayout.resize().requiresPause();
         Optional<Finding> pause = dependencies.suspension.advancePause(lock, isPaused, nodeSet, nodes, earlier);
@@ -174,7 +174,7 @@ final class LockReconciliation {
      * last known Redis nodes. Returns the delay until the next reconciliation.
      */
     Duration runWithStaleCaches(ResourceCache<RedisNodeSet> knownSets) {
-        LockNodes unknown = new Waiting("Unknown", "a cache is stale");
+        NodeSetResolution unknown = new Waiting("Unknown", "a cache is stale");
         Integer shards = lock.getStatus() == null ? null : lock.getStatus().shards();
         if (lock.getSpec().mode() == Mode.Leader) {
             LockHolders holders = readHolders(unknown, knownSets);
@@ -199,7 +199,7 @@ final class LockReconciliation {
         return STALE_CACHE_RETRY_DELAY;
     }
 
-    private LockHolders readHolders(LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
+    private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
         LockHolders reported = LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
         return checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
     }
@@ -223,7 +223,7 @@ final class LockReconciliation {
 
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseLayout(LockHolders pods, Optional<Waiting> sharedSetNotNamed) {
-        LockNodes nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, configuration);
+        NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, configuration);
         nodes = SharingRules.blockIfSharedSetNotNamed(nodes, sharedSetNotNamed, ownedConfiguration);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, ownedConfiguration);
         nodes = SharingRules.isFirstConfigurationFor(nodes, ownedConfiguration) ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes) : nodes;
@@ -234,8 +234,8 @@ final class LockReconciliation {
     }
 
     /** Releases the leases that the sidecars of terminated pods could not release. */
-    private void releaseLeasesOfTerminatedPods(LockNodes nodes) {
-        if (nodes instanceof LockNodes.Ready ready && ready.quorum() && nodeSet.isPresent()) {
+    private void releaseLeasesOfTerminatedPods(NodeSetResolution nodes) {
+        if (nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum() && nodeSet.isPresent()) {
             dependencies.terminatedPodLeases
                     .drainTerminated(lock.getMetadata().getNamespace(), name)
                     .forEach(ended -> dependencies.lockAdmin.release(nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
@@ -244,7 +244,7 @@ final class LockReconciliation {
 
     /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaims(
-            LockHolders reported, int slots, LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
+            LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
         Optional<NodeSetInUse> used = NodeSetInUse.of(lock, nodes, configuration, reported, knownSets, dependencies.nodeSets);
         return dependencies.claimVerifier.check(lock, used, reported, slots);
     }
@@ -281,10 +281,10 @@ final class LockReconciliation {
      * Returns a writer of unreachable marks for the chosen Redis nodes, if they have a quorum. The nodes are never
      * taken from the lock's Secret, because users can edit it.
      */
-    private Optional<TrafficRouter.UnreachableMarker> unreachableMarker(LockNodes nodes) {
+    private Optional<TrafficRouter.UnreachableMarker> unreachableMarker(NodeSetResolution nodes) {
         NodeBars lockAdmin = dependencies.lockAdmin;
         String lockName = name; // Copied so that the long-lived lambda does not capture this object.
-        return nodes instanceof LockNodes.Ready ready && ready.quorum()
+        return nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum()
                 ? nodeSet.map(it -> (pod, ttl) -> lockAdmin.markUnreachable(it, ready.nodes(), lockName, pod, ttl))
                 : Optional.empty();
     }
@@ -319,8 +319,8 @@ final class LockReconciliation {
                 .forEach(heldLease -> dependencies.suspension.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
     }
 
-    private void refreshSidecarVolumes(LockNodes nodes, Supplier<Optional<Duration>> volumeRefresher) {
-        if (nodes instanceof LockNodes.Ready) {
+    private void refreshSidecarVolumes(NodeSetResolution nodes, Supplier<Optional<Duration>> volumeRefresher) {
+        if (nodes instanceof NodeSetResolution.Ready) {
             errors.runRequired("Pod", () -> volumeRefresher.get().ifPresent(requeueDelays::add));
         }
     }
@@ -336,13 +336,13 @@ final class LockReconciliation {
     /**
      * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
      */
-    private boolean writeStatus(LockNodes nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
-        LockNodes shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
+    private boolean writeStatus(NodeSetResolution nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
+        NodeSetResolution shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
         boolean isWritten = dependencies.status.write(lock, secret, shown, holders, across, mode);
         if (!isWritten) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
-        if (!(shown instanceof LockNodes.Ready ready && ready.quorum())
+        if (!(shown instanceof NodeSetResolution.Ready ready && ready.hasQuorum())
                 || holders.withoutQuorumSince().isPresent()) {
             requeueDelays.add(POLL_INTERVAL);
         }
@@ -353,7 +353,7 @@ final class LockReconciliation {
      * Returns the state to report when the API server has rejected some of the lock's objects. The reason of a
      * migration is preserved, because another replica reads it from the status to continue the migration.
      */
-    private LockNodes withApplyErrors(LockNodes nodes) {
+    private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
         String refusals = errors.joinedMessages(() -> AdoptionPermission.of(lock, dependencies.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED) || reason.equals(ShardMigration.REASON_MODE_CHANGING))
@@ -372,7 +372,7 @@ final class LockReconciliation {
      * next step of the pause instead.
      */
     private void resumeUnlessPaused(
-            LockNodes nodes, LockHolders holders, boolean isPaused, Optional<Finding> pause, boolean isStatusWritten) {
+            NodeSetResolution nodes, LockHolders holders, boolean isPaused, Optional<Finding> pause, boolean isStatusWritten) {
         if (isPaused) {
             requeueDelays.add(PauseController.requeueDelay(nodes, pause, holders));
         } else if (isStatusWritten) {

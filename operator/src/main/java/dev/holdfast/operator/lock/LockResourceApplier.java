@@ -9,8 +9,8 @@ import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -32,7 +32,7 @@ import java.util.stream.Stream;
  */
 final class LockResourceApplier {
 
-    private final OwnNodeSet ownNodeSet;
+    private final DedicatedNodeSetCreator dedicatedNodeSetCreator;
     private final PodPatches patches;
     private final BiConsumer<String, List<Secret>> extendQuarantine;
     private final String sidecarImage;
@@ -49,10 +49,10 @@ final class LockResourceApplier {
 
     /** Creates the applier. The constructor of {@link LockReconciler} describes the parameters. */
     LockResourceApplier(
-            OwnNodeSet ownNodeSet, PodPatches patches, BiConsumer<String, List<Secret>> extendQuarantine, String sidecarImage) {
+            DedicatedNodeSetCreator dedicatedNodeSetCreator, PodPatches patches, BiConsumer<String, List<Secret>> extendQuarantine, String sidecarImage) {
         this.extendQuarantine = extendQuarantine;
         this.sidecarImage = sidecarImage;
-        this.ownNodeSet = ownNodeSet;
+        this.dedicatedNodeSetCreator = dedicatedNodeSetCreator;
         this.patches = patches;
     }
 
@@ -70,12 +70,12 @@ final class LockResourceApplier {
             ApplyErrors errors,
             Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);
-        if (OwnNodeSet.isWantedBy(lock)
+        if (DedicatedNodeSetCreator.isRequestedBy(lock)
                 && context.getSecondaryResource(RedisNodeSet.class).isEmpty()) {
             errors.runRequired(
-                    "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
+                    "RedisNodeSet", () -> dedicatedNodeSetCreator.createIfAbsent(lock.getMetadata().getNamespace()));
         }
-        if (lockLayout.nodes() instanceof LockNodes.Ready ready) {
+        if (lockLayout.nodes() instanceof NodeSetResolution.Ready ready) {
             // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
             // configuration.
             SidecarCompatibility sidecars = usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null

@@ -11,7 +11,7 @@ import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
 import dev.holdfast.operator.lock.clusters.StandbyReadyCondition;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
@@ -54,7 +54,7 @@ final class LockStatusWriter {
     }
 
     /** Updates the status of a lock that has no Secret. */
-    boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
+    boolean write(DistributedLock lock, NodeSetResolution nodes, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
         return write(lock, Optional.empty(), nodes, pods, across, mode);
     }
 
@@ -67,7 +67,7 @@ final class LockStatusWriter {
     boolean write(
             DistributedLock lock,
             Optional<Secret> secret,
-            LockNodes nodes,
+            NodeSetResolution nodes,
             LockHolders pods,
             CrossClusterStatus across,
             ModeSpecificStatus mode) {
@@ -234,19 +234,19 @@ final class LockStatusWriter {
      * @param restart a message suffix that names the pods that need a restart; empty if there are none
      */
     private void setReadyConditions(
-            LockNodes nodes,
+            NodeSetResolution nodes,
             LockHolders lockHolders,
-            Optional<LockNodes.Waiting> notReadyReason,
+            Optional<NodeSetResolution.Waiting> notReadyReason,
             String advice,
             String restart,
             Conditions conditions) {
         switch (nodes) {
-            case LockNodes.Waiting(var reason, var message) ->
+            case NodeSetResolution.Waiting(var reason, var message) ->
                 conditions.set("Ready", false, reason, message).set("NodeSetReady", false, reason, message);
-            case LockNodes.Ready(var _, var quorum, var summary)
+            case NodeSetResolution.Ready(var _, var quorum, var summary)
             when !quorum ->
                 conditions.set("Ready", false, "NoQuorum", summary).set("NodeSetReady", false, "NoQuorum", summary);
-            case LockNodes.Ready(var fileNodes, var _, var summary) -> {
+            case NodeSetResolution.Ready(var fileNodes, var _, var summary) -> {
                 if (areAllSidecarsWithoutQuorum(lockHolders)) {
                     conditions.set(
                             "Ready",

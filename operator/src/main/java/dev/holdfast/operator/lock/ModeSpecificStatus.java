@@ -3,7 +3,7 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import java.util.List;
 import java.util.Optional;
 
@@ -37,7 +37,7 @@ sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
      * A mode-specific reason why the lock is not Ready although its pods work, such as a pending change of the shard
      * count.
      */
-    default Optional<LockNodes.Waiting> notReadyReason() {
+    default Optional<NodeSetResolution.Waiting> notReadyReason() {
         return Optional.empty();
     }
 

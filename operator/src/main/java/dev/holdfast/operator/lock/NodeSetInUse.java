@@ -8,7 +8,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import io.javaoperatorsdk.operator.api.reconciler.ResourceCache;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -38,13 +38,13 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
      */
     static Optional<NodeSetInUse> of(
             DistributedLock lock,
-            LockNodes nodes,
+            NodeSetResolution nodes,
             Optional<String> configuration,
             LockHolders pods,
             ResourceCache<RedisNodeSet> sets,
             NodeSetSettings settings) {
         String namespace = lock.getMetadata().getNamespace();
-        if (nodes instanceof LockNodes.Ready ready) {
+        if (nodes instanceof NodeSetResolution.Ready ready) {
             return Optional.of(fromLockFileNodes(namespace, ready.nodes(), settings));
         }
         if (configuration.isEmpty()) {

@@ -9,9 +9,9 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
@@ -41,10 +41,10 @@ final class NodeSetMigration {
      * @param requested the Redis nodes that the lock's spec requests
      * @param nodeSetCreatedAt when their node set was created; in the future if it does not exist yet
      */
-    LockNodes usableNodes(
+    NodeSetResolution usableNodes(
             DistributedLock lock,
             Optional<String> configuration,
-            LockNodes requested,
+            NodeSetResolution requested,
             Instant nodeSetCreatedAt,
             LockHolders lockHolders) {
         String uid = lock.getMetadata().getUid();
@@ -106,7 +106,7 @@ final class NodeSetMigration {
      * Builds the waiting state of a migration. If the new Redis nodes are not ready yet, it uses their message, but
      * keeps the migration's reason.
      */
-    private static Waiting waitingForMigration(LockNodes requested, String message) {
+    private static Waiting waitingForMigration(NodeSetResolution requested, String message) {
         return new Waiting(Waiting.NODE_SET_REPLACED, requested instanceof Waiting nodes ? nodes.message() : message);
     }
 

@@ -9,9 +9,9 @@ import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedLockRecords;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -32,7 +32,7 @@ final class NodeSetSelector {
 
     private final KubernetesClient client;
     private final NodeSetSettings nodeSets;
-    private final Function<String, LockNodes> clusterNodes;
+    private final Function<String, NodeSetResolution> clusterNodes;
     private final SharedSets sharedSets;
     private final NodeSetMigration migration;
 
@@ -40,7 +40,7 @@ final class NodeSetSelector {
     NodeSetSelector(
             KubernetesClient client,
             NodeSetSettings nodeSets,
-            Function<String, LockNodes> clusterNodes,
+            Function<String, NodeSetResolution> clusterNodes,
             SharedSets sharedSets,
             NodeSetMigration migration) {
         this.client = client;
@@ -56,7 +56,7 @@ final class NodeSetSelector {
      *
      * @param configuration the configuration that the lock's sidecars read last
      */
-    LockNodes selectNodes(
+    NodeSetResolution selectNodes(
             DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
         Instant nodeSetCreatedAt = set.map(it -> Instant.parse(it.getMetadata().getCreationTimestamp()))
                 .orElse(Instant.MAX);
@@ -64,35 +64,35 @@ final class NodeSetSelector {
     }
 
     /** The Redis nodes that the lock's spec requests, regardless of any migration. */
-    private LockNodes selectNodes(DistributedLock lock, Optional<RedisNodeSet> set) {
+    private NodeSetResolution selectNodes(DistributedLock lock, Optional<RedisNodeSet> set) {
         Optional<String> unknown = UnknownValues.describeUnknownValue(lock).or(() -> set.flatMap(UnknownValues::describeUnknownValue));
         if (unknown.isPresent()) {
-            return new LockNodes.Waiting("UnknownValue", unknown.get());
+            return new NodeSetResolution.Waiting("UnknownValue", unknown.get());
         }
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
         String name = nodeSetOf(lock).getName();
-        if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
-            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
+        if (set.isEmpty() && DedicatedNodeSetCreator.isRequestedBy(lock)) {
+            return new NodeSetResolution.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
         }
         if (set.isEmpty()) {
-            return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? NO_CLUSTER_REDIS_MESSAGE : missingNodeSetMessage(name));
+            return new NodeSetResolution.Waiting("NodeSetMissing", isOnCluster ? NO_CLUSTER_REDIS_MESSAGE : missingNodeSetMessage(name));
         }
         Duration lease = lock.getSpec().leaseDuration();
         Duration maxLeaseDuration = set.get().getSpec().maxLeaseDuration();
         if (lease.compareTo(maxLeaseDuration) > 0) {
-            return new LockNodes.Waiting(
+            return new NodeSetResolution.Waiting(
                     "LeaseTooLong",
                     "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
                             + DurationText.format(maxLeaseDuration) + " of " + NodeSetNames.displayName(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
-        LockNodes nodes = isOnCluster
+        NodeSetResolution nodes = isOnCluster
                 ? clusterNodes.apply(lock.getMetadata().getNamespace())
-                : LockNodes.of(set.get(), nodeSets.clusterName());
+                : NodeSetResolution.of(set.get(), nodeSets.clusterName());
         // Take the cluster IPs from this controller's cached node set, because its changes trigger the lock's
         // reconciliation.
-        return nodes instanceof LockNodes.Ready(var fileNodes, var quorum, var summary)
-                ? new LockNodes.Ready(fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
+        return nodes instanceof NodeSetResolution.Ready(var fileNodes, var quorum, var summary)
+                ? new NodeSetResolution.Ready(fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
                 : nodes;
     }
 
@@ -114,7 +114,7 @@ final class NodeSetSelector {
      * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
      * than any such set, so the first report of {@link ClusterLockReporter} will include it.
      */
-    Optional<LockNodes.Waiting> checkSharedSetIsNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
+    Optional<NodeSetResolution.Waiting> checkSharedSetIsNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew
                         && SharingRules.hasNoExplicitNodeSet(lock)
@@ -132,10 +132,10 @@ final class NodeSetSelector {
      * Before a lock on unshared Redis nodes gets its first configuration, checks that no other cluster has it on a
      * shared node set (rules 3 and 4 of {@link SharingRules}). Blocks on the API server.
      */
-    LockNodes checkBeforeFirstConfiguration(DistributedLock lock, LockNodes nodes) {
+    NodeSetResolution checkBeforeFirstConfiguration(DistributedLock lock, NodeSetResolution nodes) {
         if (nodeSets.clusterName().isEmpty()
                 || SharingRules.isForThisClusterOnly(lock)
-                || !(nodes instanceof LockNodes.Ready ready)
+                || !(nodes instanceof NodeSetResolution.Ready ready)
                 || ready.nodes().sharing().isPresent()) {
             return nodes;
         }
@@ -147,7 +147,7 @@ final class NodeSetSelector {
                         .toList();
         return shared.stream()
                 .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.published(set, name)).stream())
-                .<LockNodes>map(waiting -> waiting)
+                .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
                 .or(() -> SharingRules.checkSharedSetIsNamed(lock, shared, set -> sharedSets.notes(set, name)))
                 .or(() -> new SharedLockRecords(client)

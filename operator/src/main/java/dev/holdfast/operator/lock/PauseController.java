@@ -8,7 +8,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
 import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
@@ -121,13 +121,13 @@ final class PauseController {
      * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
      */
     Optional<Finding> advancePause(
-            DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
+            DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, NodeSetResolution nodes, LockHolders pods) {
         if (!isPaused) {
             pauses.remove(uid(lock));
             return Optional.empty();
         }
         markerRemovals.remove(uid(lock));
-        if (!statusRecordsPauseMarker(lock) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
+        if (!statusRecordsPauseMarker(lock) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
@@ -220,7 +220,7 @@ final class PauseController {
     }
 
     /** Computes what the lock's next status says about the pause. */
-    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
+    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new PauseStatus(
                     Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))), true);
@@ -230,8 +230,8 @@ final class PauseController {
     }
 
     /** The delay until the next reconciliation of a paused lock. */
-    static Duration requeueDelay(LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
-        if (!(nodes instanceof LockNodes.Ready ready)) {
+    static Duration requeueDelay(NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods) {
+        if (!(nodes instanceof NodeSetResolution.Ready ready)) {
             return MAX_MARKER_REFRESH_INTERVAL;
         }
         if (finding.isEmpty()) {
@@ -260,12 +260,12 @@ final class PauseController {
     Optional<Duration> removePauseMarker(
             DistributedLock lock,
             Optional<RedisNodeSet> set,
-            LockNodes nodes,
+            NodeSetResolution nodes,
             LockHolders pods,
             Optional<SharedLock> sharedLock) {
         boolean mayHaveStrayMarker =
                 sharedLock.map(SharedLock::hasStrayBar).orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
-        if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof LockNodes.Ready ready)) {
+        if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
             markerRemovals.remove(uid(lock));
             return Optional.empty();
         }

@@ -13,9 +13,9 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -64,8 +64,8 @@ final class ShardMigration {
      * @param maxHeldLeaseDuration the longest lease that a pod with this shard count may hold. It can exceed the spec, because
      *     a held lease keeps its duration
      */
-    record LockLayout(LockNodes nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration, ShardResize resize) {
-        LockLayout(LockNodes nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration) {
+    record LockLayout(NodeSetResolution nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration, ShardResize resize) {
+        LockLayout(NodeSetResolution nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration) {
             this(nodes, shards, pendingChange, maxHeldLeaseDuration, ShardResize.NONE);
         }
 
@@ -107,7 +107,7 @@ final class ShardMigration {
             DistributedLock lock,
             Optional<String> configuration,
             Optional<Duration> recorded,
-            LockNodes nodes,
+            NodeSetResolution nodes,
             LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NO_SHARDS);
@@ -153,7 +153,7 @@ final class ShardMigration {
      * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
      * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
      */
-    private static LockNodes waitingFor(LockNodes nodes, Waiting reason) {
+    private static NodeSetResolution waitingFor(NodeSetResolution nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 
@@ -238,7 +238,7 @@ final class ShardMigration {
                         .anyMatch(pod -> LockHolders.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
     }
 
-    private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, LockNodes nodes) {
+    private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, NodeSetResolution nodes) {
         return file.flatMap(LockFile::maxLeaseIn)
                 .orElse(
                         nodes instanceof Ready ready

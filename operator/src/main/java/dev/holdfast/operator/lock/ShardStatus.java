@@ -10,7 +10,7 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -45,7 +45,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
     }
 
     @Override
-    public Optional<LockNodes.Waiting> notReadyReason() {
+    public Optional<NodeSetResolution.Waiting> notReadyReason() {
         return division.pendingChange();
     }
 

@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
 import dev.holdfast.operator.nodeset.redis.NodeBars.RunningLease;
 import io.fabric8.kubernetes.api.model.Condition;
@@ -47,7 +47,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * @param wasConfirmed whether the current status has the condition as True. That is still reliable, because the
      *     operator removes the condition before it removes a pause marker
      */
-    static SuspendedCondition of(LockNodes nodes, Optional<Finding> finding, LockHolders pods, boolean wasConfirmed) {
+    static SuspendedCondition of(NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods, boolean wasConfirmed) {
         List<RunningLease> leases = finding.map(Finding::leases).orElse(List.of());
         List<String> holders = Stream.concat(
                         leases.stream().map(RunningLease::pod),
@@ -56,7 +56,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
                 .sorted()
                 .toList();
         String held = holders.isEmpty() ? "" : "; still held by " + formatPodNames(holders);
-        if (nodes instanceof LockNodes.Waiting(var reason, var message)) {
+        if (nodes instanceof NodeSetResolution.Waiting(var reason, var message)) {
             return unconfirmed(reason, "the operator cannot pause the lock on its Redis nodes: " + message + held);
         }
         if (finding.isEmpty()) {

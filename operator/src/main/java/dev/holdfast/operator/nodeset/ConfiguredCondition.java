@@ -10,19 +10,19 @@ import java.util.Optional;
  */
 record ConfiguredCondition(boolean isAccepted, String message) {
 
-    static final String REFUSED = "ConfigurationRefused";
+    static final String REASON_REFUSED = "ConfigurationRefused";
     static final ConfiguredCondition ACCEPTED = new ConfiguredCondition(true, "the chart's clusterNodeSet is applied");
 
     private static final String TYPE = "Configured";
 
     /** Reads the condition from the set's status. */
-    static Optional<ConfiguredCondition> shownBy(RedisNodeSet set) {
+    static Optional<ConfiguredCondition> fromStatus(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), TYPE))
                 .map(shown -> new ConfiguredCondition("True".equals(shown.getStatus()), shown.getMessage()));
     }
 
     void addTo(Conditions conditions) {
-        conditions.set(TYPE, isAccepted, isAccepted ? "Applied" : REFUSED, message);
+        conditions.set(TYPE, isAccepted, isAccepted ? "Applied" : REASON_REFUSED, message);
     }
 }

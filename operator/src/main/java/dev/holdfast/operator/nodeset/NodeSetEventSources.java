@@ -35,7 +35,7 @@ final class NodeSetEventSources {
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
-                        .withSecondaryToPrimaryMapper(secret -> labelledSet(
+                        .withSecondaryToPrimaryMapper(secret -> nodeSetIdFromLabel(
                                 secret,
                                 secret.getMetadata().getName().equals(PodContract.CLUSTER_CREDENTIALS)
                                         ? operatorNamespace
@@ -48,7 +48,7 @@ final class NodeSetEventSources {
         return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
-                        .withSecondaryToPrimaryMapper(lock -> named(
+                        .withSecondaryToPrimaryMapper(lock -> nodeSetId(
                                 lock.getSpec().nodeSet(), lock.getMetadata().getNamespace()))
                         // Ignore updates, because a lock's node set is immutable.
                         .withOnUpdateFilter((_, _) -> false)
@@ -62,20 +62,20 @@ final class NodeSetEventSources {
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR + ',' + Labels.NODE_SET)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(
-                                pod -> labelledSet(pod, pod.getMetadata().getNamespace()))
+                                pod -> nodeSetIdFromLabel(pod, pod.getMetadata().getNamespace()))
                         // React only if the pod's Kubernetes node changes. Readiness changes arrive through the
                         // StatefulSet.
                         .withOnUpdateFilter(
-                                (now, before) -> !Placement.machineOf(now).equals(Placement.machineOf(before)))
+                                (updated, before) -> !Placement.machineOf(updated).equals(Placement.machineOf(before)))
                         .build(),
                 context);
     }
 
-    private static Set<ResourceID> labelledSet(HasMetadata object, String namespace) {
-        return named(object.getMetadata().getLabels().get(Labels.NODE_SET), namespace);
+    private static Set<ResourceID> nodeSetIdFromLabel(HasMetadata object, String namespace) {
+        return nodeSetId(object.getMetadata().getLabels().get(Labels.NODE_SET), namespace);
     }
 
-    private static Set<ResourceID> named(@Nullable String set, String namespace) {
+    private static Set<ResourceID> nodeSetId(@Nullable String set, String namespace) {
         return set == null ? Set.of() : Set.of(new ResourceID(set, namespace));
     }
 }

@@ -63,19 +63,19 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     static final String NAME = "redisnodeset";
 
-    private final NodeSetReconciliation.Tools tools;
-    private final Function<Tenants.Sources, Tenants.Directory> openDirectory;
+    private final NodeSetReconciliation.Dependencies dependencies;
+    private final Function<Tenants.DirectoryContext, Tenants.Directory> tenantDirectoryFactory;
     private final EventRecorder events;
     private final BooleanSupplier hasCurrentCaches;
 
     /** Applies the cluster-wide node set's configuration. Empty if the Helm chart disables that set. */
-    private final Optional<ClusterNodeSet> clusterNodeSet;
+    private final Optional<ClusterNodeSetApplier> clusterNodeSet;
 
     /** Triggers reconciliations for changes that produce no Kubernetes event, such as another cluster's report. */
-    private final SimpleInboundEventSource<RedisNodeSet> watches = new SimpleInboundEventSource<>("other-clusters");
+    private final SimpleInboundEventSource<RedisNodeSet> reconcileTrigger = new SimpleInboundEventSource<>("other-clusters");
 
     /** The last known credentials of each external node set, used when its Secret cannot be read. */
-    private final Map<ResourceID, KnownLogin> externalLogins = new ConcurrentHashMap<>();
+    private final Map<ResourceID, CachedCredentials> externalCredentialsCache = new ConcurrentHashMap<>();
 
     /**
      * The cached credentials of an external node set.
@@ -83,167 +83,167 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * @param version the set's UID and generation. The credentials are used only for this version, because another spec
      *     may name servers that must not receive the password
      */
-    private record KnownLogin(String version, NodeClient.Credentials credentials) {}
+    private record CachedCredentials(String version, NodeClient.Credentials credentials) {}
 
-    private final ResourceCounter<RedisNodeSet> crowded =
+    private final ResourceCounter<RedisNodeSet> colocatedMajoritySets =
             new ResourceCounter<>(SpreadCondition::showsMajorityOnOneMachine);
-    private final ResourceCounter<RedisNodeSet> exhausted = new ResourceCounter<>(Capacity::isExhaustedIn);
+    private final ResourceCounter<RedisNodeSet> capacityExhaustedSets = new ResourceCounter<>(CapacityCondition::isExhaustedIn);
 
     /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
-    private volatile @Nullable SecretStore store;
+    private volatile @Nullable SecretStore secretStore;
 
-    private volatile Tenants.@Nullable Directory directory;
+    private volatile Tenants.@Nullable Directory tenantDirectory;
 
     /**
      * Creates the reconciler, which serves all node sets and is called from many threads.
      *
-     * @param openDirectory creates the lookup of each set's tenants; called once, when the caches exist
+     * @param tenantDirectoryFactory creates the lookup of each set's tenants; called once, when the caches exist
      * @param wallClock for status timestamps, and for timing the propagation of changed Secrets to pods
      */
     public NodeSetReconciler(
             KubernetesClient client,
             NodeClient nodes,
             SharedSets sharedSets,
-            Function<Tenants.Sources, Tenants.Directory> openDirectory,
+            Function<Tenants.DirectoryContext, Tenants.Directory> tenantDirectoryFactory,
             Clock wallClock,
             BooleanSupplier hasCurrentCaches,
             NodeSetSettings settings) {
         this.hasCurrentCaches = hasCurrentCaches;
-        this.openDirectory = openDirectory;
+        this.tenantDirectoryFactory = tenantDirectoryFactory;
         this.events = new EventRecorder(client, wallClock);
         this.clusterNodeSet = settings.clusterNodeSet()
-                .map(spec -> new ClusterNodeSet(client, events, settings.operatorNamespace(), spec));
+                .map(spec -> new ClusterNodeSetApplier(client, events, settings.operatorNamespace(), spec));
         NodeObjects objects = new NodeObjects(client);
         NodeReplacement replacement = new NodeReplacement(client, events);
-        this.tools = new NodeSetReconciliation.Tools(
+        this.dependencies = new NodeSetReconciliation.Dependencies(
                 client,
                 wallClock,
                 settings,
                 nodes,
                 objects,
-                new NodeBootstrap(client, nodes, events, this::begunStatus),
+                new NodeBootstrap(client, nodes, events, this::bootstrapInProgressStatus),
                 replacement,
                 new NodeSpread(client, replacement, events, wallClock),
                 new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement, events),
                 sharedSets,
-                new StandbyWatch(nodes),
-                this::configured);
+                new StandbyQuarantineWatch(nodes),
+                this::configuredCondition);
     }
 
-    private RedisNodeSetStatus begunStatus(RedisNodeSet set) {
-        NodeSetStatus status = new NodeSetStatus(set, Progress.begun(), List.of());
-        status.configured = configured(set);
-        return status.build(tools.wallClock());
+    private RedisNodeSetStatus bootstrapInProgressStatus(RedisNodeSet set) {
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.begun(), List.of());
+        status.configured = configuredCondition(set);
+        return status.build(dependencies.wallClock());
     }
 
-    private Optional<ConfiguredCondition> configured(RedisNodeSet set) {
-        return clusterNodeSet.filter(_ -> tools.settings().isForAll(set)).flatMap(it -> it.condition(set));
+    private Optional<ConfiguredCondition> configuredCondition(RedisNodeSet set) {
+        return clusterNodeSet.filter(_ -> dependencies.settings().isClusterNodeSet(set)).flatMap(it -> it.condition(set));
     }
 
     /**
-     * Creates or updates the cluster-wide node set; see {@link ClusterNodeSet#apply}. Only the leader calls it,
+     * Creates or updates the cluster-wide node set; see {@link ClusterNodeSetApplier#apply}. Only the leader calls it,
      * periodically. Blocks on the API server.
      */
     public void applyClusterNodeSet() {
         if (clusterNodeSet.isPresent() && clusterNodeSet.get().apply()) {
-            watches.propagateEvent(new ResourceID(
-                    PodContract.CLUSTER_NODE_SET, tools.settings().operatorNamespace()));
+            reconcileTrigger.propagateEvent(new ResourceID(
+                    PodContract.CLUSTER_NODE_SET, dependencies.settings().operatorNamespace()));
         }
     }
 
     @Override
     public List<EventSource<?, RedisNodeSet>> prepareEventSources(EventSourceContext<RedisNodeSet> context) {
-        String operatorNamespace = tools.settings().operatorNamespace();
+        String operatorNamespace = dependencies.settings().operatorNamespace();
         InformerEventSource<Secret, RedisNodeSet> secrets = NodeSetEventSources.secrets(context, operatorNamespace);
         InformerEventSource<DistributedLock, RedisNodeSet> locks = NodeSetEventSources.locks(context);
-        tools.sharedSets().follow(context.getPrimaryCache()::get, watches::propagateEvent);
-        SecretStore opened = new SecretStore(tools.client(), secrets, operatorNamespace);
-        store = opened;
-        directory = openDirectory.apply(
-                new Tenants.Sources(context.getPrimaryCache()::list, locks, opened, events, watches::propagateEvent));
-        NodeObjects objects = tools.objects();
+        dependencies.sharedSets().follow(context.getPrimaryCache()::get, reconcileTrigger::propagateEvent);
+        SecretStore opened = new SecretStore(dependencies.client(), secrets, operatorNamespace);
+        secretStore = opened;
+        tenantDirectory = tenantDirectoryFactory.apply(
+                new Tenants.DirectoryContext(context.getPrimaryCache()::list, locks, opened, events, reconcileTrigger::propagateEvent));
+        NodeObjects objects = dependencies.dependentResources();
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(EventSourceUtils.dependentEventSources(
                 context, objects.services, objects.statefulSets, objects.budgets, objects.networkPolicies));
-        sources.addAll(List.of(secrets, locks, watches, NodeSetEventSources.pods(context)));
+        sources.addAll(List.of(secrets, locks, reconcileTrigger, NodeSetEventSources.pods(context)));
         return sources;
     }
 
     /**
-     * Monitors the cluster-wide node set's quarantines while this replica is a standby; see {@link StandbyWatch}. Call it
+     * Monitors the cluster-wide node set's quarantines while this replica is a standby; see {@link StandbyQuarantineWatch}. Call it
      * periodically. Blocks on the API server and Redis.
      */
-    public void watchAsStandby(RedisNodeSet cluster) {
+    public void watchQuarantinesAsStandby(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
-        Objects.requireNonNull(store)
+        Objects.requireNonNull(secretStore)
                 .readManaged(names.namespace(), names.nodeFilesSecretName())
                 .filter(NodeFiles::isIntact)
-                .ifPresent(secret -> tools.standbyWatch().watch(cluster, secret));
+                .ifPresent(secret -> dependencies.standbyWatch().watch(cluster, secret));
     }
 
     /** Pauses the standby's quarantine monitoring, because another replica is the leader. */
-    public void pauseWatch() {
-        tools.standbyWatch().pause();
+    public void pauseStandbyWatch() {
+        dependencies.standbyWatch().pause();
     }
 
     /**
      * Stops the standby's quarantine monitoring permanently, because this reconciler is shutting down and will never
      * lead.
      */
-    public void endWatch() {
-        tools.standbyWatch().end();
+    public void stopStandbyWatch() {
+        dependencies.standbyWatch().stop();
     }
 
     public boolean isOpenShift() {
-        return tools.objects().assignsUsers;
+        return dependencies.dependentResources().assignsUsers;
     }
 
     /**
      * Returns the number of node sets with a majority of their Redis nodes on one Kubernetes node. Always 0 on a
      * standby.
      */
-    public int crowdedSets() {
-        return crowded.count();
+    public int countColocatedMajoritySets() {
+        return colocatedMajoritySets.count();
     }
 
     /** Returns the number of node sets that are out of memory or connections. Always 0 on a standby. */
-    public int exhaustedSets() {
-        return exhausted.count();
+    public int countCapacityExhaustedSets() {
+        return capacityExhaustedSets.count();
     }
 
     @Override
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
         // Connect the counters to the cache only now, because it cannot be read before it has started.
-        crowded.setSource(context.getPrimaryCache()::list);
-        exhausted.setSource(context.getPrimaryCache()::list);
+        colocatedMajoritySets.setSource(context.getPrimaryCache()::list);
+        capacityExhaustedSets.setSource(context.getPrimaryCache()::list);
         if (!hasCurrentCaches.getAsBoolean()) {
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
         }
-        externalLogins.keySet().removeIf(id -> !context.getPrimaryCache().contains(id));
+        externalCredentialsCache.keySet().removeIf(id -> !context.getPrimaryCache().contains(id));
         Optional<String> unknown = UnknownValues.describeUnknownValue(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
             return UpdateControl.noUpdate();
         }
-        return DeletionErrors.runIgnoringDeletion(tools.client(), set, () -> {
-            Tenants tenants = Objects.requireNonNull(directory).of(set);
-            Duration poll = new NodeSetReconciliation(tools, set, tenants, context).run(Objects.requireNonNull(store));
+        return DeletionErrors.runIgnoringDeletion(dependencies.client(), set, () -> {
+            Tenants tenants = Objects.requireNonNull(tenantDirectory).of(set);
+            Duration poll = new NodeSetReconciliation(dependencies, set, tenants, context).run(Objects.requireNonNull(secretStore));
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(poll);
         });
     }
 
     /** Returns the operator's credentials for a set's Redis nodes. May block on the API server. Thread-safe. */
     public NodeClient.Credentials credentials(RedisNodeSet set) {
-        SecretStore secrets = Objects.requireNonNull(store);
+        SecretStore secrets = Objects.requireNonNull(secretStore);
         if (set.getSpec().external() != null) {
             ResourceID id = ResourceID.fromResource(set);
             String version =
                     set.getMetadata().getUid() + '/' + set.getMetadata().getGeneration();
             try {
                 NodeClient.Credentials read = ExternalLogin.of(set, secrets).credentials();
-                externalLogins.put(id, new KnownLogin(version, read));
+                externalCredentialsCache.put(id, new CachedCredentials(version, read));
                 return read;
             } catch (IllegalStateException | KubernetesClientException e) {
-                return Optional.ofNullable(externalLogins.get(id))
+                return Optional.ofNullable(externalCredentialsCache.get(id))
                         .filter(known -> known.version.equals(version))
                         .orElseThrow(() -> e)
                         .credentials;

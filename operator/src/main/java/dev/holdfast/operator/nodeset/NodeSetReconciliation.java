@@ -69,38 +69,38 @@ import java.util.stream.Collectors;
  */
 final class NodeSetReconciliation {
 
-    private static final Duration POLL_WHEN_HEALTHY = Duration.ofSeconds(30);
-    private static final Duration POLL_WHEN_CROWDED = Duration.ofSeconds(10);
-    private static final Duration POLL_WHEN_DEGRADED = Duration.ofSeconds(3);
+    private static final Duration HEALTHY_POLL_INTERVAL = Duration.ofSeconds(30);
+    private static final Duration COLOCATED_POLL_INTERVAL = Duration.ofSeconds(10);
+    private static final Duration DEGRADED_POLL_INTERVAL = Duration.ofSeconds(3);
     /**
      * The poll interval during the bootstrap, and while the cluster-wide node set has no quorum. No event signals that a new
      * Redis node is running, because its pod becomes Ready only once it votes.
      */
-    private static final Duration POLL_WHEN_STARTING = Duration.ofSeconds(1);
+    private static final Duration STARTUP_POLL_INTERVAL = Duration.ofSeconds(1);
 
     /** The collaborators that all node set reconciliations share. */
-    record Tools(
+    record Dependencies(
             KubernetesClient client,
             Clock wallClock,
             NodeSetSettings settings,
-            NodeClient nodes,
-            NodeObjects objects,
+            NodeClient nodeClient,
+            NodeObjects dependentResources,
             NodeBootstrap bootstrap,
             NodeReplacement replacement,
-            NodeSpread spread,
+            NodeSpread spreader,
             LocalNodes localNodes,
             SharedSets sharedSets,
-            StandbyWatch standbyWatch,
-            Function<RedisNodeSet, Optional<ConfiguredCondition>> configured) {}
+            StandbyQuarantineWatch standbyWatch,
+            Function<RedisNodeSet, Optional<ConfiguredCondition>> configuredCondition) {}
 
-    private final Tools tools;
+    private final Dependencies dependencies;
     private final RedisNodeSet set;
     private final Tenants tenants;
     private final Context<RedisNodeSet> context;
     private final ApplyErrors errors = new ApplyErrors();
 
-    NodeSetReconciliation(Tools tools, RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
-        this.tools = tools;
+    NodeSetReconciliation(Dependencies dependencies, RedisNodeSet set, Tenants tenants, Context<RedisNodeSet> context) {
+        this.dependencies = dependencies;
         this.set = set;
         this.tenants = tenants;
         this.context = context;
@@ -108,10 +108,10 @@ final class NodeSetReconciliation {
 
     /** Reconciles the node set, and returns the delay until the next reconciliation. */
     Duration run(SecretStore secrets) {
-        NodeSetStatus status =
+        NodeSetStatusBuilder status =
                 set.getSpec().external() == null ? reconcileManagedNodes() : reconcileExternalNodes(secrets);
         writeStatus(status);
-        new NodeVolumes(tools.client)
+        new NodeVolumes(dependencies.client)
                 .excludeFromBackups(
                         context.getSecondaryResourcesAsStream(StatefulSet.class).toList(),
                         context.getSecondaryResources(Pod.class));
@@ -119,38 +119,38 @@ final class NodeSetReconciliation {
     }
 
     /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code external}. */
-    private NodeSetStatus reconcileManagedNodes() {
+    private NodeSetStatusBuilder reconcileManagedNodes() {
         Optional<NodeFiles> updated = errors.applyRequired("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
-            return new NodeSetStatus(
-                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(refusals())), List.of());
+            return new NodeSetStatusBuilder(
+                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(describeApplyErrors())), List.of());
         }
         NodeFiles files = updated.get();
-        Survey placement = surveyPlacement();
+        Survey placement = analyzePlacement();
         applyObjects(files, placement);
         List<StatefulSet> statefulSets = NodeObjects.statefulSetsOf(set, context);
-        new RefusedPods(tools.client).addTo(errors, statefulSets);
+        new RefusedPods(dependencies.client).addTo(errors, statefulSets);
         PendingPods pending = new PendingPods(context.getSecondaryResources(Pod.class));
-        Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), pending, errors);
+        Progress bootstrap = dependencies.bootstrap.admit(set, files.credentials(), pending, errors);
         // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
         Supplier<Inspection> inspect =
                 () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
         Supplier<List<Node>> inspection = () -> inspect.get().nodes();
         Inspection found = inspect.get();
         List<Node> nodes = found.nodes().stream().map(pending::explain).toList();
-        NodeSetStatus status = new NodeSetStatus(set, bootstrap, withClusterIps(nodes));
-        status.causes = found.causes();
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
+        status.failureCauses = found.causes();
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
-        if (tenants.areInAllNamespaces()) {
-            takeOverWatch(haveKeptKeys);
+        if (tenants.spansAllNamespaces()) {
+            takeOverStandbyWatch(haveKeptKeys);
         }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
-        errors.runRequired("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
+        errors.runRequired("Pod", () -> dependencies.replacement.showVotes(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
         status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
-        status.isPasswordChanging = tenants.isPasswordChanging(files);
-        status.capacity = bootstrap.isOver() ? tenants.fit() : Optional.empty();
+        status.isRotatingPassword = tenants.isRotatingPassword(files);
+        status.capacity = bootstrap.isOver() ? tenants.capacityCondition() : Optional.empty();
         return status;
     }
 
@@ -158,41 +158,41 @@ final class NodeSetReconciliation {
      * Reconciles a set with {@code external}: inspects its Redis nodes and, in a multi-cluster set, runs this cluster's
      * node.
      */
-    private NodeSetStatus reconcileExternalNodes(SecretStore secrets) {
+    private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
         ExternalLogin login = ExternalLogin.of(set, secrets);
         Credentials credentials = login.credentials();
-        Optional<LocalNodes.Applied> local = tools.localNodes.apply(set, login, secrets, context, errors);
-        tools.sharedSets.watch(set, credentials);
-        Inspection found = tools.nodes.inspect(set, credentials);
+        Optional<LocalNodes.Applied> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
+        dependencies.sharedSets.watch(set, credentials);
+        Inspection found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = login.explain(found);
-        NodeSetStatus status = new NodeSetStatus(set, NodeBootstrap.external(set), nodes);
-        status.causes = found.causes();
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.external(set), nodes);
+        status.failureCauses = found.causes();
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
         }
         if (NodeSetNames.sharingClusters(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
-        status.replacement = local.map(it -> tools.localNodes.advance(it, credentials, nodes, errors));
+        status.replacement = local.map(it -> dependencies.localNodes.advance(it, credentials, nodes, errors));
         status.localNode = local.map(it -> LocalNodeCondition.of(it, nodes));
-        status.secretDefect = login.defect();
+        status.credentialsSecretError = login.defect();
         return status;
     }
 
     /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
-    private Survey surveyPlacement() {
+    private Survey analyzePlacement() {
         List<StatefulSet> present = NodeObjects.statefulSetsOf(set, context);
         boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
                 == set.getSpec().nodes();
-        return tools.spread.survey(
+        return dependencies.spreader.survey(
                 set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isAdmitted(set), areReady);
     }
 
     private void applyObjects(NodeFiles files, Survey placement) {
-        NodeObjects objects = tools.objects;
+        NodeObjects objects = dependencies.dependentResources;
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(
-                tools.settings.operatorNamespace(), tenants.areInAllNamespaces(), tools.settings.operatorCidrs());
+                dependencies.settings.operatorNamespace(), tenants.spansAllNamespaces(), dependencies.settings.operatorCidrs());
         errors.applyOptional("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors().applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
@@ -215,8 +215,8 @@ final class NodeSetReconciliation {
                 .filter(NodeReplacement::isReady)
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
-        Inspection own = tools.nodes.inspect(set, files.credentials());
-        return new Inspection(tenants.addVotes(own.nodes(), ready), own.causes());
+        Inspection own = dependencies.nodeClient.inspect(set, files.credentials());
+        return new Inspection(tenants.mergeLogicalSetVotes(own.nodes(), ready), own.causes());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
@@ -249,8 +249,8 @@ final class NodeSetReconciliation {
         List<NodeStatus.State> states = nodes.stream()
                 .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
                 .toList();
-        return tools
-                .nodes
+        return dependencies
+                .nodeClient
                 .shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
                 .stream()
                 .allMatch(new Outcome.Done<>(true)::equals);
@@ -260,11 +260,11 @@ final class NodeSetReconciliation {
      * Takes over the quarantine timers that this replica started as a standby. If a node still lacks keys that
      * {@code keepFor} retains, the timers restart instead, which leaves time to retry the copy.
      */
-    private void takeOverWatch(boolean haveKeptKeys) {
+    private void takeOverStandbyWatch(boolean haveKeptKeys) {
         if (haveKeptKeys) {
-            tools.standbyWatch.handOver(tenants.earlyAdmissions());
+            dependencies.standbyWatch.handOver(tenants.earlyAdmissions());
         } else {
-            tools.standbyWatch.end();
+            dependencies.standbyWatch.stop();
         }
     }
 
@@ -273,12 +273,12 @@ final class NodeSetReconciliation {
      * quorum.
      */
     private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
-        Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
+        Set<String> uids = new HashSet<>(tenants.logicalSetsMissingVotes());
         if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
         }
-        Map<String, Instant> expected = tools.nodes.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
-        tenants.expectQuorums(expected);
+        Map<String, Instant> expected = dependencies.nodeClient.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
+        tenants.recordExpectedQuorumTimes(expected);
         return expected.values().stream().max(Comparator.naturalOrder());
     }
 
@@ -287,11 +287,11 @@ final class NodeSetReconciliation {
      * change is delaying restarts.
      */
     private boolean replaceOutdatedPod(
-            NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatus status) {
+            NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatusBuilder status) {
         Optional<Instant> heldUntil =
-                NodeCertificates.heldUntil(files, tools.settings.secretPropagationTimeout(), tools.wallClock.instant());
+                NodeCertificates.heldUntil(files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
         ReplacementPlan plan =
-                tools.replacement.advance(set, statefulSets, status.nodes, heldUntil, inspection, errors);
+                dependencies.replacement.advance(set, statefulSets, status.nodes, heldUntil, inspection, errors);
         status.replacement = status.bootstrap.isOver() ? Optional.of(plan) : Optional.empty();
         return plan.isOver() && heldUntil.isEmpty();
     }
@@ -302,7 +302,7 @@ final class NodeSetReconciliation {
      */
     private Optional<SpreadCondition> spreadPods(
             Survey placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
-        return tools.spread.advance(
+        return dependencies.spreader.advance(
                 placement,
                 statefulSets,
                 () -> isUpToDate
@@ -315,35 +315,35 @@ final class NodeSetReconciliation {
                 errors);
     }
 
-    private String refusals() {
-        return errors.joinedMessages(() -> AdoptionPermission.of(set, tools.settings.operatorNamespace()));
+    private String describeApplyErrors() {
+        return errors.joinedMessages(() -> AdoptionPermission.of(set, dependencies.settings.operatorNamespace()));
     }
 
-    private void writeStatus(NodeSetStatus status) {
-        status.usage = tenants.usage();
-        status.refused = refusals();
-        status.configured = tools.configured.apply(set);
-        status.agreement = tools.sharedSets.agreement(set);
-        RedisNodeSetStatus wanted = status.build(tools.wallClock);
+    private void writeStatus(NodeSetStatusBuilder status) {
+        status.usageMessage = tenants.usageMessage();
+        status.applyErrorMessage = describeApplyErrors();
+        status.configured = dependencies.configuredCondition.apply(set);
+        status.agreement = dependencies.sharedSets.agreement(set);
+        RedisNodeSetStatus wanted = status.build(dependencies.wallClock);
         if (wanted.equals(set.getStatus())) {
             return;
         }
         if (status.bootstrap.isOver()) {
-            StatusPatch.write(tools.client, set, wanted);
+            StatusPatch.write(dependencies.client, set, wanted);
         } else {
             // Use optimistic locking, because another replica may have recorded bootstrap progress that is not in the
             // cache yet.
-            StatusPatch.writeIfUnchanged(tools.client, set, wanted);
+            StatusPatch.writeIfUnchanged(dependencies.client, set, wanted);
         }
     }
 
-    private Duration pollInterval(NodeSetStatus status) {
-        if (status.isHealthy() && tenants.isSettled()) {
+    private Duration pollInterval(NodeSetStatusBuilder status) {
+        if (status.isHealthy() && tenants.hasNoPendingRemovals()) {
             return status.spread.filter(SpreadCondition::awaitsMachine).isPresent()
-                    ? POLL_WHEN_CROWDED
-                    : POLL_WHEN_HEALTHY;
+                    ? COLOCATED_POLL_INTERVAL
+                    : HEALTHY_POLL_INTERVAL;
         }
-        boolean stopsAllLocks = tenants.areInAllNamespaces() && !status.hasQuorum();
-        return status.bootstrap.isOver() && !stopsAllLocks ? POLL_WHEN_DEGRADED : POLL_WHEN_STARTING;
+        boolean stopsAllLocks = tenants.spansAllNamespaces() && !status.hasQuorum();
+        return status.bootstrap.isOver() && !stopsAllLocks ? DEGRADED_POLL_INTERVAL : STARTUP_POLL_INTERVAL;
     }
 }

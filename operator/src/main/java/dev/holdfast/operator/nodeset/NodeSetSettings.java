@@ -53,7 +53,7 @@ public record NodeSetSettings(
      * Returns the namespaces to watch for node sets: the given ones, plus the operator's if the cluster-wide node set is
      * enabled.
      */
-    public Set<String> watched(Set<String> namespaces) {
+    public Set<String> watchedNamespaces(Set<String> namespaces) {
         return clusterNodeSet.isEmpty()
                 ? namespaces
                 : Stream.concat(namespaces.stream(), Stream.of(operatorNamespace))
@@ -61,7 +61,7 @@ public record NodeSetSettings(
     }
 
     /** Whether the set is the cluster-wide node set, which serves all namespaces. */
-    public boolean isForAll(RedisNodeSet set) {
+    public boolean isClusterNodeSet(RedisNodeSet set) {
         return set.getMetadata().getName().equals(PodContract.CLUSTER_NODE_SET)
                 && set.getMetadata().getNamespace().equals(operatorNamespace);
     }

@@ -36,22 +36,22 @@ public interface Tenants {
     NodeFiles updateUsers(ApplyErrors errors);
 
     /** Whether a password rotation is in progress, so that the nodes still accept an old password. */
-    boolean isPasswordChanging(NodeFiles files);
+    boolean isRotatingPassword(NodeFiles files);
 
     /** Whether pods of every namespace must be able to reach the Redis nodes. */
-    boolean areInAllNamespaces();
+    boolean spansAllNamespaces();
 
     /**
      * Returns the node states, adjusted so that a node counts as voting only if it also votes on the tenants' logical
      * sets. Call it only after the bootstrap.
      *
-     * @param seen the state of the nodes on the set itself
+     * @param nodeStates the state of the nodes on the set itself
      * @param ready the nodes whose pods are Ready
      */
-    List<Node> addVotes(List<Node> seen, Set<String> ready);
+    List<Node> mergeLogicalSetVotes(List<Node> nodeStates, Set<String> ready);
 
     /** Returns the UIDs of the tenants' logical sets on which a reachable Redis node does not vote. */
-    Set<String> withoutAllVotes();
+    Set<String> logicalSetsMissingVotes();
 
     /** Returns the policies that may end a quarantine early, by the UID of a logical set or of the set itself. */
     default Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
@@ -59,19 +59,19 @@ public interface Tenants {
     }
 
     /** Records when each logical set that lacks a quorum is expected to regain it. */
-    default void expectQuorums(Map<String, Instant> byUid) {}
+    default void recordExpectedQuorumTimes(Map<String, Instant> byUid) {}
 
     /** Returns whether the Redis nodes are sized for their tenants, or empty if that is not checked for this set. */
-    Optional<Capacity> fit();
+    Optional<CapacityCondition> capacityCondition();
 
     /** Returns a status message that describes the locks that use the set, or an empty string if there are none. */
-    String usage();
+    String usageMessage();
 
     /**
      * Returns false while a tenant is being removed. No event signals the progress of that, so the reconciler polls
      * more often.
      */
-    boolean isSettled();
+    boolean hasNoPendingRemovals();
 
     /** Looks up the tenants of any node set. Thread-safe. */
     interface Directory {
@@ -84,7 +84,7 @@ public interface Tenants {
      * @param sets returns all existing node sets
      * @param locks all locks, each mapped to the set that it names
      */
-    record Sources(
+    record DirectoryContext(
             Supplier<Stream<RedisNodeSet>> sets,
             InformerEventSource<DistributedLock, RedisNodeSet> locks,
             SecretStore secrets,

@@ -7,7 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
-import dev.holdfast.operator.nodeset.OwnNodeSet;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Inject;
@@ -98,7 +98,7 @@ final class PodInjector {
                 }
                 credentials.addAll(WantedCredentials.OF_CLUSTER);
             } else {
-                boolean isBound = OwnNodeSet.isWantedBy(found.get());
+                boolean isBound = DedicatedNodeSetCreator.isRequestedBy(found.get());
                 boolean isComing = isBound && found.get().getStatus() == null;
                 Optional<RedisNodeSet> nodeSet =
                         nodeSets.computeIfAbsent(lock.nodeSet(), set -> nodeSet(namespace, set, isComing));

@@ -11,7 +11,7 @@ import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -53,7 +53,7 @@ class LockStatusWriterTest {
         DistributedLock later = create(client);
 
         assertThatThrownBy(() ->
-                        show(old, new LockNodes.Waiting("NodeSetMissing", "none"), LockHolders.of("late", List.of())))
+                        show(old, new NodeSetResolution.Waiting("NodeSetMissing", "none"), LockHolders.of("late", List.of())))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -65,10 +65,10 @@ class LockStatusWriterTest {
     void anOutdatedCacheDoesNotReplaceANewerStatus(KubernetesClient client) {
         DistributedLock cached = create(client);
         LockHolders none = LockHolders.of("late", List.of());
-        assertThat(show(cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
+        assertThat(show(cached, new NodeSetResolution.Waiting("NodeSetStarting", "newer"), none))
                 .isTrue();
 
-        assertThat(show(cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
+        assertThat(show(cached, new NodeSetResolution.Waiting("NodeSetMissing", "older"), none))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -88,7 +88,7 @@ class LockStatusWriterTest {
         List<Pod> pods =
                 IntStream.range(0, 5000).mapToObj(i -> pod(i, i < holders)).toList();
 
-        show(lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
+        show(lock, new NodeSetResolution.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         assertThat(shown.candidates()).isEqualTo(pods.size());
@@ -102,7 +102,7 @@ class LockStatusWriterTest {
         List<Pod> pods = IntStream.range(0, LockFile.MOST_SHARDS)
                 .mapToObj(i -> pod(i, true))
                 .toList();
-        LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
+        NodeSetResolution nodes = new NodeSetResolution.Waiting("NodeSetStarting", "starting");
 
         LockHolders owners = LockHolders.of("late", pods);
         var lockLayout = new ShardMigration.LockLayout(nodes, pods.size(), Optional.empty(), Duration.ZERO);
@@ -140,7 +140,7 @@ class LockStatusWriterTest {
                 true,
                 Optional.empty());
 
-        show(lock, new LockNodes.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
+        show(lock, new NodeSetResolution.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
 
         assertThat(client.resource(lock)
                         .get()
@@ -156,7 +156,7 @@ class LockStatusWriterTest {
     @ValueSource(booleans = {false, true})
     void aResumedLeaseIsNoTransition(boolean seesTheRestart, KubernetesClient client) {
         var lock = client.resource(create(client));
-        LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
+        NodeSetResolution nodes = new NodeSetResolution.Waiting("NodeSetStarting", "starting");
         Pod pod = pod(0, true);
         show(lock.get(), nodes, LockHolders.of("late", List.of(pod)));
         if (seesTheRestart) {
@@ -202,7 +202,7 @@ class LockStatusWriterTest {
         CrossClusterStatus across = oneCluster(lock, pods);
         var mode = new HolderStatus(
                 lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), DegradedCondition.detectPodsNotReporting(pods));
-        status().write(lock, new LockNodes.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
+        status().write(lock, new NodeSetResolution.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
     @AfterEach
@@ -213,7 +213,7 @@ class LockStatusWriterTest {
                 .delete();
     }
 
-    private boolean show(DistributedLock lock, LockNodes nodes, LockHolders pods) {
+    private boolean show(DistributedLock lock, NodeSetResolution nodes, LockHolders pods) {
         CrossClusterStatus across = oneCluster(lock, pods);
         return status().write(
                         lock,

@@ -15,7 +15,7 @@ import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.clusters.SharingRules;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
@@ -103,17 +103,17 @@ class ModeTableLocksTest {
     @MethodSource("sharing")
     void sharingReachesTheSidecarOrIsRejectedWithAdvice(Cell cell) throws IOException {
         Sharing sharing = new Sharing("fra", List.of("dub", "fra"));
-        LockNodes.Ready shared = new LockNodes.Ready(nodes(Optional.of(sharing)), true, "");
+        NodeSetResolution.Ready shared = new NodeSetResolution.Ready(nodes(Optional.of(sharing)), true, "");
         DistributedLock lock = Serialization.unmarshal(manifest(cell.column().spec()), DistributedLock.class);
 
         // With a configuration, the lock does not wait for the reports of the other clusters.
-        LockNodes allowed = SharingRules.checkSharedSetUsable(lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
+        NodeSetResolution allowed = SharingRules.checkSharedSetUsable(lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
 
         if (cell.works()) {
             assertThat(allowed).isEqualTo(shared);
             assertThat(inSidecar(lock, shared.nodes()).cluster()).hasValue("fra");
         } else {
-            assertThat(allowed).isInstanceOfSatisfying(LockNodes.Waiting.class, waiting -> {
+            assertThat(allowed).isInstanceOfSatisfying(NodeSetResolution.Waiting.class, waiting -> {
                 assertThat(waiting.reason()).isEqualTo("NotAcrossClusters");
                 assertThat(waiting.message()).matches(cell::isAdvisedBy, "has the advice");
             });
@@ -153,7 +153,7 @@ class ModeTableLocksTest {
     /** The file in the Secret that the operator writes for the lock. */
     private static String file(DistributedLock lock, LockFile.Nodes nodes) {
         LockLayout lockLayout = new LockLayout(
-                new LockNodes.Ready(nodes, true, ""),
+                new NodeSetResolution.Ready(nodes, true, ""),
                 Objects.requireNonNullElse(lock.getSpec().shards(), 0),
                 Optional.empty(),
                 lock.getSpec().leaseDuration());

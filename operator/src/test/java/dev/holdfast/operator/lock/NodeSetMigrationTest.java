@@ -8,9 +8,9 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ConditionBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -204,23 +204,23 @@ class NodeSetMigrationTest {
                 .build();
     }
 
-    private LockNodes check(Optional<String> configuration, Pod... pods) {
+    private NodeSetResolution check(Optional<String> configuration, Pod... pods) {
         return check(configuration, READY, pods);
     }
 
-    private LockNodes check(Waiting found, Pod... pods) {
+    private NodeSetResolution check(Waiting found, Pod... pods) {
         return check(Optional.empty(), found, pods);
     }
 
-    private LockNodes check(Optional<String> configuration, LockNodes found, Pod... pods) {
-        LockNodes nodes =
+    private NodeSetResolution check(Optional<String> configuration, NodeSetResolution found, Pod... pods) {
+        NodeSetResolution nodes =
                 migration.usableNodes(lock, configuration, found, SET_CREATED, LockHolders.of("payments", List.of(pods)));
         show(nodes);
         return nodes;
     }
 
     /** Writes the lock's status like the reconciler. */
-    private void show(LockNodes nodes) {
+    private void show(NodeSetResolution nodes) {
         String reason = nodes instanceof Waiting waiting ? waiting.reason() : "Ready";
         Condition ready =
                 new ConditionBuilder().withType("Ready").withReason(reason).build();

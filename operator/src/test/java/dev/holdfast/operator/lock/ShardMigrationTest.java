@@ -16,9 +16,9 @@ import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import io.fabric8.kubernetes.api.model.ConditionBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
@@ -38,7 +38,7 @@ class ShardMigrationTest {
     private ShardMigration migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
     private DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 32}");
     private Optional<Duration> recorded = Optional.of(Duration.ofSeconds(20));
-    private LockNodes nodes = ready(Optional.empty());
+    private NodeSetResolution nodes = ready(Optional.empty());
 
     @Test
     void aNewLockDoesNotWaitForItsOwnPods() {

@@ -94,10 +94,10 @@ class NodeBootstrapTest {
     @Test
     void anOperatorOfFormat0CanReadTheRecord() {
         RedisNodeSet set = with();
-        List<Condition> begun = new NodeSetStatus(set, Progress.begun(), List.of())
+        List<Condition> begun = new NodeSetStatusBuilder(set, Progress.begun(), List.of())
                 .build(Clock.systemUTC())
                 .conditions();
-        List<Condition> over = new NodeSetStatus(set, Progress.fresh(), List.of())
+        List<Condition> over = new NodeSetStatusBuilder(set, Progress.fresh(), List.of())
                 .build(Clock.systemUTC())
                 .conditions();
 

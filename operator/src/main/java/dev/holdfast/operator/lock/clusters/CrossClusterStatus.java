@@ -5,7 +5,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import java.time.Instant;
 import java.util.List;
@@ -25,7 +25,7 @@ public record CrossClusterStatus(
         List<String> pausingClusters,
         Optional<StandbyReadyCondition> standby,
         Optional<ClusterHandover> handover,
-        Optional<LockNodes.Waiting> sharedSetNotNamed) {
+        Optional<NodeSetResolution.Waiting> sharedSetNotNamed) {
 
     /**
      * Combines this cluster's pods with what the Redis nodes show of the other clusters.
@@ -38,7 +38,7 @@ public record CrossClusterStatus(
             Optional<String> cluster,
             Optional<SharedLock> sharedLock,
             LockHolders pods,
-            Optional<LockNodes.Waiting> sharedSetNotNamed) {
+            Optional<NodeSetResolution.Waiting> sharedSetNotNamed) {
         return new CrossClusterStatus(
                 cluster,
                 remoteLease(sharedLock).filter(_ -> pods.leases().isEmpty()).map(CrossClusterStatus::toStatusHolder),

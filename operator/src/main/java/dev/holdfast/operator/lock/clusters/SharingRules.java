@@ -9,9 +9,9 @@ import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.LockNodes;
-import dev.holdfast.operator.nodeset.LockNodes.Ready;
-import dev.holdfast.operator.nodeset.LockNodes.Waiting;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
+import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.clusters.SharedLockRecords;
 import java.util.Comparator;
@@ -117,7 +117,7 @@ public final class SharingRules {
      * Withholds the Redis nodes from a lock that should name a shared node set and does not. A lock that already has a
      * configuration keeps its nodes, and a lock that waits for a node set migration keeps that reason.
      */
-    public static LockNodes blockIfSharedSetNotNamed(LockNodes nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
+    public static NodeSetResolution blockIfSharedSetNotNamed(NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
         return notNamed.isPresent() && configuration.isEmpty() && !waitsToMove ? notNamed.get() : nodes;
@@ -128,8 +128,8 @@ public final class SharingRules {
      *
      * @param configuration the configuration that the lock's sidecars read last
      */
-    public static LockNodes checkSharedSetUsable(
-            DistributedLock lock, LockNodes nodes, Optional<SharedLock> sharedLock, Optional<String> configuration) {
+    public static NodeSetResolution checkSharedSetUsable(
+            DistributedLock lock, NodeSetResolution nodes, Optional<SharedLock> sharedLock, Optional<String> configuration) {
         if (!(nodes instanceof Ready ready) || ready.nodes().sharing().isEmpty()) {
             return nodes;
         }
@@ -137,12 +137,12 @@ public final class SharingRules {
         return checkSpecIsShareable(lock)
                 .or(() -> sharedLock.flatMap(SharedLock::refusal).map(it -> new Waiting(it.reason(), it.message())))
                 .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
-                .<LockNodes>map(refusal -> refusal)
+                .<NodeSetResolution>map(refusal -> refusal)
                 .orElse(nodes);
     }
 
     /** Whether the lock is about to get its first configuration for these nodes. */
-    public static boolean isFirstConfigurationFor(LockNodes nodes, Optional<String> configuration) {
+    public static boolean isFirstConfigurationFor(NodeSetResolution nodes, Optional<String> configuration) {
         return nodes instanceof Ready ready
                 && !configuration
                         .flatMap(text -> LockFile.uidIn(Json.parseObject(text)))
@@ -185,7 +185,7 @@ public final class SharingRules {
             String note = sharedLock.orElseThrow().notes().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
-            if (note == null && !ready.quorum()) {
+            if (note == null && !ready.hasQuorum()) {
                 return Optional.of(new Waiting(
                         "NodeSetStarting",
                         set + " starts when cluster " + cluster + " reaches it too; see its status"));

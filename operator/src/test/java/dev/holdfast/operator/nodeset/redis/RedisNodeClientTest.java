@@ -15,7 +15,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.certificates.CertificateRenewal;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.nodeset.LockNodes;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.redlock.FailureCause;
@@ -208,7 +208,7 @@ class RedisNodeClientTest {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
             RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
-            assertThat(LockNodes.ready(set, "uid", false, 3).nodes().external()).isTrue();
+            assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external()).isTrue();
 
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), Credentials.NONE);
             await().atMost(SOON)

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * Collects the results of one reconciliation, and builds the RedisNodeSet's status from them. The reconciliation steps
  * set the fields directly. Not thread-safe.
  */
-final class NodeSetStatus {
+final class NodeSetStatusBuilder {
 
     private final RedisNodeSet set;
     final Progress bootstrap;
@@ -34,7 +34,7 @@ final class NodeSetStatus {
     final List<Node> nodes;
 
     /** The classified reason why a Redis node does not vote, by node name. */
-    Map<String, FailureCause> causes = Map.of();
+    Map<String, FailureCause> failureCauses = Map.of();
 
     /**
      * The progress of the rolling update. Empty before the bootstrap, and if the operator runs none of the set's nodes.
@@ -44,16 +44,16 @@ final class NodeSetStatus {
     /**
      * The message of the {@code InUse} condition, which describes the locks that use the set. Empty if there are none.
      */
-    String usage = "";
+    String usageMessage = "";
 
     /** A message that lists the objects that the API server rejected. Empty if there are none. */
-    String refused = "";
+    String applyErrorMessage = "";
 
     /** Whether a password rotation is in progress, so that the nodes accept both the old and the new password. */
-    boolean isPasswordChanging;
+    boolean isRotatingPassword;
 
     /** The {@code CapacitySufficient} condition, which only the cluster-wide node set has. */
-    Optional<Capacity> capacity = Optional.empty();
+    Optional<CapacityCondition> capacity = Optional.empty();
 
     /** The {@code Configured} condition, which only the set that the Helm chart configures has. */
     Optional<ConfiguredCondition> configured = Optional.empty();
@@ -65,7 +65,7 @@ final class NodeSetStatus {
     Optional<Instant> quorumExpectedAt = Optional.empty();
 
     /** Why pods cannot mount the credentials Secret of an external set. Empty if they can. */
-    Optional<String> secretDefect = Optional.empty();
+    Optional<String> credentialsSecretError = Optional.empty();
 
     /** The {@code LocalNodeReady} condition. Empty unless this cluster runs one of the set's external nodes. */
     Optional<LocalNodeCondition> localNode = Optional.empty();
@@ -73,46 +73,46 @@ final class NodeSetStatus {
     /** The {@code ClustersAgree} condition. Empty unless this cluster shares the set with others. */
     Optional<ClusterAgreement> agreement = Optional.empty();
 
-    NodeSetStatus(RedisNodeSet set, Progress bootstrap, List<Node> nodes) {
+    NodeSetStatusBuilder(RedisNodeSet set, Progress bootstrap, List<Node> nodes) {
         this.set = set;
         this.bootstrap = bootstrap;
         this.nodes = nodes;
     }
 
     boolean isHealthy() {
-        return allVote() && replacement.map(ReplacementPlan::isOver).orElse(true) && !isPasswordChanging;
+        return allVote() && replacement.map(ReplacementPlan::isOver).orElse(true) && !isRotatingPassword;
     }
 
     boolean hasQuorum() {
-        return voting() > size() / 2;
+        return votingCount() > nodeCount() / 2;
     }
 
     /** Returns a message suffix that says when a quorum is expected, or an empty string if {@code quorumAt} is null. */
-    static String expectation(@Nullable Instant quorumAt) {
+    static String quorumExpectedSuffix(@Nullable Instant quorumAt) {
         return quorumAt == null
                 ? ""
                 : "; a quorum is expected after the quarantine, at " + quorumAt.truncatedTo(ChronoUnit.SECONDS);
     }
 
     private boolean allVote() {
-        return voting() == size();
+        return votingCount() == nodeCount();
     }
 
-    private int voting() {
+    private int votingCount() {
         return (int) nodes.stream().filter(node -> node.state() == State.Voting).count();
     }
 
-    private int size() {
+    private int nodeCount() {
         return NodeSetNames.addresses(set).size();
     }
 
     RedisNodeSetStatus build(Clock wallClock) {
-        int quorum = size() / 2 + 1;
+        int quorum = nodeCount() / 2 + 1;
         boolean isQuorate = hasQuorum();
         Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
-        MissingVotes missing = MissingVotes.among(nodes);
-        String votes = voting() + " of " + size() + " Redis nodes vote, " + quorum + " needed" + missing.text()
-                + expectation(expectedAt);
+        NonVotingNodes missing = NonVotingNodes.among(nodes);
+        String votes = votingCount() + " of " + nodeCount() + " Redis nodes vote, " + quorum + " needed" + missing.messageSuffix()
+                + quorumExpectedSuffix(expectedAt);
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
@@ -126,33 +126,33 @@ final class NodeSetStatus {
                                 "Ready",
                                 isQuorate,
                                 isQuorate ? "Ready" : reason,
-                                withDefect(isQuorate ? votes : whyNot(votes))));
+                                appendSecretError(isQuorate ? votes : notReadyMessage(votes))));
         conditions
                 .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
-                .set("AllNodesVoting", allVote(), missing.mistake(causes).orElse(strength), votes)
+                .set("AllNodesVoting", allVote(), missing.misconfigurationReason(failureCauses).orElse(strength), votes)
                 // The legacy name of AllNodesVoting, from format 0. Scripts wait for it, and know only two reasons.
                 .set("FullStrength", allVote(), strength, votes);
-        if (refused.isEmpty()) {
-            replacement.ifPresent(it -> describe(it, conditions));
+        if (applyErrorMessage.isEmpty()) {
+            replacement.ifPresent(it -> setUpToDateCondition(it, conditions));
         } else {
-            conditions.set("UpToDate", false, "ObjectRefused", refused);
+            conditions.set("UpToDate", false, "ObjectRefused", applyErrorMessage);
         }
         spread.ifPresent(it -> it.addTo(conditions));
         localNode.ifPresent(it -> it.addTo(conditions));
         agreement.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
-                !usage.isEmpty(),
-                usage.isEmpty() ? "NoLock" : "Locks",
-                usage.isEmpty() ? "no lock uses it" : usage);
+                !usageMessage.isEmpty(),
+                usageMessage.isEmpty() ? "NoLock" : "Locks",
+                usageMessage.isEmpty() ? "no lock uses it" : usageMessage);
         capacity.ifPresent(it -> it.addTo(conditions));
         configured.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
                 conditions.list(),
                 nodes,
-                voting(),
+                votingCount(),
                 quorum,
                 set.getMetadata().getGeneration(),
                 expectedAt == null
@@ -160,7 +160,7 @@ final class NodeSetStatus {
                         : expectedAt.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
-    private String whyNot(String votes) {
+    private String notReadyMessage(String votes) {
         String cause = agreement
                 .filter(it -> !it.isAgreed())
                 .map(it -> "a new set starts when every cluster reaches every Redis node; " + it.message() + "; ")
@@ -172,22 +172,22 @@ final class NodeSetStatus {
      * Appends the credentials Secret's error to a message, unless it is already there. Nodes that need no password vote
      * despite such an error, so it could otherwise go unreported.
      */
-    private String withDefect(String message) {
-        return secretDefect
+    private String appendSecretError(String message) {
+        return credentialsSecretError
                 .filter(defect -> !message.contains(defect))
                 .map(defect -> message + "; new pods cannot start, because " + defect)
                 .orElse(message);
     }
 
-    private void describe(ReplacementPlan progress, Conditions conditions) {
-        boolean isOver = progress.isOver() && !isPasswordChanging;
+    private void setUpToDateCondition(ReplacementPlan progress, Conditions conditions) {
+        boolean isOver = progress.isOver() && !isRotatingPassword;
         String reason = progress.isOver() ? "ChangingPassword" : "Replacing";
         conditions.set(
                 "UpToDate",
                 isOver,
                 isOver ? "AllReplaced" : reason,
                 progress.message()
-                        + (isPasswordChanging
+                        + (isRotatingPassword
                                 ? "; the Redis nodes accept an old password until all sidecars have the new one"
                                 : ""));
     }

@@ -15,28 +15,28 @@ import org.jspecify.annotations.Nullable;
  * The result of resolving a lock's node set: either the Redis nodes that its sidecars may use, or the reason why they
  * must wait.
  */
-public sealed interface LockNodes {
+public sealed interface NodeSetResolution {
 
     /**
      * The Redis nodes that the lock's sidecars may use.
      *
-     * @param quorum whether a majority of the nodes votes
+     * @param hasQuorum whether a majority of the nodes votes
      * @param summary a status message, such as {@code 3 of 3 Redis nodes vote}
      */
-    record Ready(LockFile.Nodes nodes, boolean quorum, String summary) implements LockNodes {
+    record Ready(LockFile.Nodes nodes, boolean hasQuorum, String summary) implements NodeSetResolution {
 
         /**
          * Returns a copy whose summary says when a quorum is expected, if the lock is waiting for a quarantine to end.
          */
         public Ready withQuorumExpectedAt(@Nullable Instant at) {
-            return quorum ? this : new Ready(nodes, false, summary + NodeSetStatus.expectation(at));
+            return hasQuorum ? this : new Ready(nodes, false, summary + NodeSetStatusBuilder.quorumExpectedSuffix(at));
         }
     }
 
     /**
      * The lock's sidecars cannot use any Redis nodes yet. The reason and the message appear in a condition of the lock.
      */
-    record Waiting(String reason, String message) implements LockNodes {
+    record Waiting(String reason, String message) implements NodeSetResolution {
 
         /**
          * The condition reason while pods still use the lock's previous node set. Another operator replica reads it
@@ -50,7 +50,7 @@ public sealed interface LockNodes {
      *
      * @param cluster the name of this cluster; empty if it has none
      */
-    static LockNodes of(RedisNodeSet set, String cluster) {
+    static NodeSetResolution of(RedisNodeSet set, String cluster) {
         String name = set.getMetadata().getName();
         List<String> clusters = NodeSetNames.sharingClusters(set);
         if (!clusters.isEmpty() && !clusters.contains(cluster)) {

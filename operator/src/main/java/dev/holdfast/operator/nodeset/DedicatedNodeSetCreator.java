@@ -14,7 +14,7 @@ import java.util.Map;
  * Creates a dedicated RedisNodeSet for a namespace that requests its own Redis nodes. The set then belongs to the
  * namespace's team: it has no owner reference, and the operator never updates or deletes it. Thread-safe.
  */
-public final class OwnNodeSet {
+public final class DedicatedNodeSetCreator {
 
     private final KubernetesClient client;
     private final Map<String, Object> spec;
@@ -24,7 +24,7 @@ public final class OwnNodeSet {
      *
      * @param spec the fields that differ from the defaults; the API server validates them
      */
-    public OwnNodeSet(KubernetesClient client, Map<String, Object> spec) {
+    public DedicatedNodeSetCreator(KubernetesClient client, Map<String, Object> spec) {
         this.client = client;
         this.spec = spec;
     }
@@ -33,7 +33,7 @@ public final class OwnNodeSet {
      * Whether the webhook has bound the lock to the namespace's dedicated set, so that the operator must create that
      * set. Users who name the set in the lock themselves must also create it.
      */
-    public static boolean isWantedBy(DistributedLock lock) {
+    public static boolean isRequestedBy(DistributedLock lock) {
         Map<String, String> labels = lock.getMetadata().getLabels();
         return PodContract.OWN_NODE_SET.equals(lock.getSpec().nodeSet())
                 && labels != null
@@ -45,7 +45,7 @@ public final class OwnNodeSet {
      *
      * @throws KubernetesClientException if the API server rejects the set or does not respond
      */
-    public void create(String namespace) {
+    public void createIfAbsent(String namespace) {
         try {
             client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
                     .inNamespace(namespace)

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The conditions of a set name each node that does not vote, and the mistake behind it. */
-class MissingVotesTest {
+class NonVotingNodesTest {
 
     private static final Node VOTES = new Node("0", "a:6379", State.Voting, null);
 
@@ -33,7 +33,7 @@ class MissingVotesTest {
             """, RedisNodeSet.class);
 
     private RedisNodeSetStatus status(Clock clock, Node... seen) {
-        return new NodeSetStatus(set, Progress.fresh(), List.of(seen)).build(clock);
+        return new NodeSetStatusBuilder(set, Progress.fresh(), List.of(seen)).build(clock);
     }
 
     private Condition condition(String type, Node... seen) {
@@ -70,8 +70,8 @@ class MissingVotesTest {
                 VOTES,
                 new Node("1", "b:6379", State.Unreachable, "no answer in time"),
                 new Node("2", "c:6379", State.Quarantined, "any words"));
-        NodeSetStatus status = new NodeSetStatus(set, Progress.fresh(), seen);
-        status.causes = Map.of("1", FailureCause.TIMEOUT, "2", cause);
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.fresh(), seen);
+        status.failureCauses = Map.of("1", FailureCause.TIMEOUT, "2", cause);
 
         assertThat(status.build(Clock.systemUTC()).conditions())
                 .extracting(Condition::getType, Condition::getReason)

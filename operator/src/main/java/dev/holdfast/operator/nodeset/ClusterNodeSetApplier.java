@@ -37,54 +37,54 @@ import org.slf4j.LoggerFactory;
  * <p>This class never writes the status, because the bootstrap relies on a new set having none. The reconciler adds
  * {@link #condition} to the status instead. One thread calls {@link #apply}, and any thread may read the condition.
  */
-final class ClusterNodeSet {
+final class ClusterNodeSetApplier {
 
     /**
      * The annotation with a hash of the last applied configuration. An unchanged configuration is not applied again, so
      * that users can edit the set. After a partial apply, the hash also covers the names of the rejected fields, so
      * that every operator version retries them.
      */
-    private static final String APPLIED = "holdfast.dev/applied";
+    private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";
 
     /** The spec fields that cannot be changed after creation. The set is not created while one of them is rejected. */
-    private static final Set<String> IMMUTABLE = Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
+    private static final Set<String> IMMUTABLE_FIELDS = Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
 
     /** The HTTP status codes with which validation and admission reject an object. */
-    private static final Set<Integer> REFUSAL_CODES = Set.of(400, 403, 422);
+    private static final Set<Integer> REJECTION_STATUS_CODES = Set.of(400, 403, 422);
 
     /**
      * The error message of a server-side apply with an unknown field or a value of the wrong type. Its status code is
      * 500.
      */
-    private static final String SCHEMA_MISMATCH = "failed to create typed patch object";
+    private static final String SCHEMA_MISMATCH_MESSAGE = "failed to create typed patch object";
 
     private static final int MAX_REASON_CHARS = 400;
 
-    private static final Logger log = LoggerFactory.getLogger(ClusterNodeSet.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.nodeset.ClusterNodeSet");
 
     private final KubernetesClient client;
     private final EventRecorder events;
     private final String namespace;
     private final Map<String, Object> spec;
-    private final String hash;
+    private final String specHash;
 
     /** The result of the last apply. Null until the API server has accepted or rejected this configuration. */
-    private volatile @Nullable Outcome outcome;
+    private volatile @Nullable ApplyResult applyResult;
 
     /**
      * The result of applying the configuration.
      *
      * @param uid the UID of the node set that the condition describes
      */
-    private record Outcome(String uid, ConfiguredCondition condition) {}
+    private record ApplyResult(String uid, ConfiguredCondition condition) {}
 
     /**
      * The result of a dry run of each changed field.
      *
-     * @param accepted the spec with all changes that the API server accepts
-     * @param refused the API server's reason for each rejected field, by field name
+     * @param acceptedSpec the spec with all changes that the API server accepts
+     * @param rejectedFields the API server's reason for each rejected field, by field name
      */
-    private record Split(Map<String, Object> accepted, SortedMap<String, String> refused) {}
+    private record FieldValidation(Map<String, Object> acceptedSpec, SortedMap<String, String> rejectedFields) {}
 
     /**
      * Prepares to apply one configuration.
@@ -92,8 +92,8 @@ final class ClusterNodeSet {
      * @param namespace the operator's namespace
      * @param spec the fields that differ from the defaults; the API server validates them
      */
-    ClusterNodeSet(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
-        // Disable retries. The client would retry each SCHEMA_MISMATCH for many seconds, and the caller retries anyway.
+    ClusterNodeSetApplier(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
+        // Disable retries. The client would retry each SCHEMA_MISMATCH_MESSAGE for many seconds, and the caller retries anyway.
         this.client = client.newClient(
                         new RequestConfigBuilder(client.getConfiguration().getRequestConfig())
                                 .withRequestRetryBackoffLimit(0)
@@ -102,7 +102,7 @@ final class ClusterNodeSet {
         this.events = events;
         this.namespace = namespace;
         this.spec = spec;
-        this.hash = NodeUser.hash(Serialization.asJson(spec));
+        this.specHash = NodeUser.hash(Serialization.asJson(spec));
     }
 
     /**
@@ -110,10 +110,10 @@ final class ClusterNodeSet {
      * this is the condition that the previous leader wrote.
      */
     Optional<ConfiguredCondition> condition(RedisNodeSet set) {
-        return Optional.ofNullable(outcome)
+        return Optional.ofNullable(applyResult)
                 .filter(known -> known.uid.equals(set.getMetadata().getUid()))
-                .map(Outcome::condition)
-                .or(() -> ConfiguredCondition.shownBy(set));
+                .map(ApplyResult::condition)
+                .or(() -> ConfiguredCondition.fromStatus(set));
     }
 
     /**
@@ -123,47 +123,47 @@ final class ClusterNodeSet {
      * @return whether the {@link #condition} has changed
      */
     boolean apply() {
-        Outcome before = outcome;
+        ApplyResult before = applyResult;
         try {
-            outcome = applyTo(resource(null, spec, hash).get());
+            applyResult = applyTo(resource(null, spec, specHash).get());
         } catch (KubernetesClientException e) {
             log.warn("cannot apply the chart's clusterNodeSet; the operator tries again: " + reason(e));
         }
-        return !Objects.equals(before, outcome);
+        return !Objects.equals(before, applyResult);
     }
 
     /**
      * Applies the configuration, or those fields that the API server accepts. Returns null if the set could not be
      * created.
      */
-    private @Nullable Outcome applyTo(@Nullable GenericKubernetesResource found) {
-        if (found != null && SecretStore.annotation(found, APPLIED).equals(hash)) {
-            return new Outcome(found.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
+    private @Nullable ApplyResult applyTo(@Nullable GenericKubernetesResource existing) {
+        if (existing != null && SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
+            return new ApplyResult(existing.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         }
         String refusal;
         try {
-            return new Outcome(write(null, spec, hash).getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
+            return new ApplyResult(write(null, spec, specHash).getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         } catch (KubernetesClientException e) {
-            refusal = refusalOrThrow(e);
+            refusal = rejectionReasonOrThrow(e);
         }
-        Split split = split(found);
+        FieldValidation fieldValidation = validateEachField(existing);
         boolean isPartial =
-                !split.refused.isEmpty() && (found != null || Collections.disjoint(split.refused.keySet(), IMMUTABLE));
-        String message = split.refused.isEmpty()
+                !fieldValidation.rejectedFields.isEmpty() && (existing != null || Collections.disjoint(fieldValidation.rejectedFields.keySet(), IMMUTABLE_FIELDS));
+        String message = fieldValidation.rejectedFields.isEmpty()
                 ? "the API server refuses the chart's clusterNodeSet as a whole: " + refusal
-                : describe(split.refused);
-        String partialHash = NodeUser.hash(hash + split.refused.keySet());
-        GenericKubernetesResource set = found;
+                : describeRejectedFields(fieldValidation.rejectedFields);
+        String partialHash = NodeUser.hash(specHash + fieldValidation.rejectedFields.keySet());
+        GenericKubernetesResource set = existing;
         if (isPartial
-                && (found == null || !SecretStore.annotation(found, APPLIED).equals(partialHash))) {
-            set = write(found, split.accepted, partialHash);
+                && (existing == null || !SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(partialHash))) {
+            set = write(existing, fieldValidation.acceptedSpec, partialHash);
         }
         if (set == null) {
             log.warn("the RedisNodeSet cluster cannot be created; " + message);
             return null;
         }
-        events.warning(set, ConfiguredCondition.REFUSED, hash.substring(0, 8), message);
-        return new Outcome(set.getMetadata().getUid(), new ConfiguredCondition(false, message));
+        events.warning(set, ConfiguredCondition.REASON_REFUSED, specHash.substring(0, 8), message);
+        return new ApplyResult(set.getMetadata().getUid(), new ConfiguredCondition(false, message));
     }
 
     /**
@@ -171,62 +171,62 @@ final class ClusterNodeSet {
      * accepted spec, because a server-side apply would reset an omitted field. If the API server rejects even the
      * stored spec, no field is reported as rejected.
      */
-    private Split split(@Nullable GenericKubernetesResource found) {
-        Map<String, Object> accepted = new TreeMap<>(found == null ? Map.of() : found.<Map<String, Object>>get("spec"));
-        SortedMap<String, String> refused = new TreeMap<>();
-        if (dryRun(found, accepted).isPresent()) {
-            return new Split(accepted, refused);
+    private FieldValidation validateEachField(@Nullable GenericKubernetesResource existing) {
+        Map<String, Object> acceptedSpec = new TreeMap<>(existing == null ? Map.of() : existing.<Map<String, Object>>get("spec"));
+        SortedMap<String, String> rejectedFields = new TreeMap<>();
+        if (dryRun(existing, acceptedSpec).isPresent()) {
+            return new FieldValidation(acceptedSpec, rejectedFields);
         }
         // Include the stored fields, because removing a field from the chart's values is also a change.
-        Set<String> fields = new TreeSet<>(accepted.keySet());
+        Set<String> fields = new TreeSet<>(acceptedSpec.keySet());
         fields.addAll(spec.keySet());
         for (String field : fields) {
-            Map<String, Object> changed = new TreeMap<>(accepted);
+            Map<String, Object> changed = new TreeMap<>(acceptedSpec);
             changed.compute(field, (_, _) -> spec.get(field));
-            Optional<String> refusal = changed.equals(accepted) ? Optional.empty() : dryRun(found, changed);
+            Optional<String> refusal = changed.equals(acceptedSpec) ? Optional.empty() : dryRun(existing, changed);
             if (refusal.isPresent()) {
-                refused.put(field, refusal.get());
+                rejectedFields.put(field, refusal.get());
             } else {
-                accepted = changed;
+                acceptedSpec = changed;
             }
         }
-        return new Split(accepted, refused);
+        return new FieldValidation(acceptedSpec, rejectedFields);
     }
 
-    private static String describe(SortedMap<String, String> refused) {
-        String fields = refused.entrySet().stream()
+    private static String describeRejectedFields(SortedMap<String, String> rejectedFields) {
+        String fields = rejectedFields.entrySet().stream()
                 .map(field -> "clusterNodeSet." + field.getKey() + " (" + field.getValue() + ')')
                 .collect(Collectors.joining(", "));
         return "the API server refuses the chart's " + fields
                 + "; correct or revert the refused values with helm upgrade"
-                + (Collections.disjoint(refused.keySet(), IMMUTABLE)
+                + (Collections.disjoint(rejectedFields.keySet(), IMMUTABLE_FIELDS)
                         ? ""
                         : ", or replace the cluster's Redis as docs/redis-nodes.md describes");
     }
 
     /** Returns why the API server would refuse this spec; empty if it would accept it. */
-    private Optional<String> dryRun(@Nullable GenericKubernetesResource found, Map<String, Object> fields) {
+    private Optional<String> dryRun(@Nullable GenericKubernetesResource existing, Map<String, Object> fields) {
         try {
-            resource(found, fields, hash).dryRun().forceConflicts().serverSideApply();
+            resource(existing, fields, specHash).dryRun().forceConflicts().serverSideApply();
             return Optional.empty();
         } catch (KubernetesClientException e) {
-            return Optional.of(refusalOrThrow(e));
+            return Optional.of(rejectionReasonOrThrow(e));
         }
     }
 
     private GenericKubernetesResource write(
-            @Nullable GenericKubernetesResource found, Map<String, Object> fields, String applied) {
-        return resource(found, fields, applied).forceConflicts().serverSideApply();
+            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String applied) {
+        return resource(existing, fields, applied).forceConflicts().serverSideApply();
     }
 
     /**
      * Builds the RedisNodeSet to apply, with the given spec fields.
      *
-     * @param found the existing set, if {@code fields} includes some of its stored values. Its UID makes the apply fail
+     * @param existing the existing set, if {@code fields} includes some of its stored values. Its UID makes the apply fail
      *     if the set has been deleted, instead of recreating it with the old values
      */
     private Resource<GenericKubernetesResource> resource(
-            @Nullable GenericKubernetesResource found, Map<String, Object> fields, String applied) {
+            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String applied) {
         return client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
                 .inNamespace(namespace)
                 .resource(new GenericKubernetesResourceBuilder()
@@ -235,17 +235,17 @@ final class ClusterNodeSet {
                         .withNewMetadata()
                         .withName(PodContract.CLUSTER_NODE_SET)
                         .withNamespace(namespace)
-                        .withUid(found == null ? null : found.getMetadata().getUid())
-                        .addToAnnotations(APPLIED, applied)
+                        .withUid(existing == null ? null : existing.getMetadata().getUid())
+                        .addToAnnotations(APPLIED_HASH_ANNOTATION, applied)
                         .endMetadata()
                         .addToAdditionalProperties("spec", fields)
                         .build());
     }
 
     /** Returns the reason if the API server rejected the values. Rethrows any other failure, such as a timeout. */
-    private static String refusalOrThrow(KubernetesClientException e) {
-        if (!REFUSAL_CODES.contains(e.getCode())
-                && !String.valueOf(e.getMessage()).contains(SCHEMA_MISMATCH)) {
+    private static String rejectionReasonOrThrow(KubernetesClientException e) {
+        if (!REJECTION_STATUS_CODES.contains(e.getCode())
+                && !String.valueOf(e.getMessage()).contains(SCHEMA_MISMATCH_MESSAGE)) {
             throw e;
         }
         String reason = reason(e);
@@ -261,7 +261,7 @@ final class ClusterNodeSet {
         List<StatusCause> causes =
                 status.getDetails() == null ? List.of() : status.getDetails().getCauses();
         return causes.isEmpty()
-                ? String.valueOf(status.getMessage()).replaceFirst("^" + SCHEMA_MISMATCH + " \\(.*?\\): ", "")
+                ? String.valueOf(status.getMessage()).replaceFirst("^" + SCHEMA_MISMATCH_MESSAGE + " \\(.*?\\): ", "")
                 : causes.stream()
                         .map(cause -> String.valueOf(cause.getMessage()))
                         .sorted()

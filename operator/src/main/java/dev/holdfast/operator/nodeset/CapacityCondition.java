@@ -9,23 +9,23 @@ import java.util.Optional;
  * The {@code CapacitySufficient} condition of the cluster-wide node set: whether its Redis nodes are sized for the pods that
  * use them.
  */
-public record Capacity(String reason, String message) {
-    public static final String FULL = "NodesFull";
-    public static final String NO_CONNECTIONS = "TooManyConnections";
+public record CapacityCondition(String reason, String message) {
+    public static final String REASON_NODES_FULL = "NodesFull";
+    public static final String REASON_TOO_MANY_CONNECTIONS = "TooManyConnections";
 
     private static final String TYPE = "CapacitySufficient";
-    private static final String SUFFICIENT = "Sufficient";
+    private static final String REASON_SUFFICIENT = "Sufficient";
 
-    public static Capacity ofPods(int connected, int planned) {
+    public static CapacityCondition forPodCount(int connected, int planned) {
         return connected <= planned
-                ? new Capacity(SUFFICIENT, "the Redis nodes support up to " + planned + " pods")
-                : new Capacity(
+                ? new CapacityCondition(REASON_SUFFICIENT, "the Redis nodes support up to " + planned + " pods")
+                : new CapacityCondition(
                         "TooManyPods",
                         "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
     /** Whether the set's status has this condition, which means that it was last reconciled as the cluster-wide node set. */
-    public static boolean isShownBy(RedisNodeSet set) {
+    public static boolean isPresentIn(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE).isPresent();
     }
@@ -34,11 +34,11 @@ public record Capacity(String reason, String message) {
     static boolean isExhaustedIn(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), TYPE))
-                .filter(condition -> List.of(FULL, NO_CONNECTIONS).contains(condition.getReason()))
+                .filter(condition -> List.of(REASON_NODES_FULL, REASON_TOO_MANY_CONNECTIONS).contains(condition.getReason()))
                 .isPresent();
     }
 
     void addTo(Conditions conditions) {
-        conditions.set(TYPE, reason.equals(SUFFICIENT), reason, message);
+        conditions.set(TYPE, reason.equals(REASON_SUFFICIENT), reason, message);
     }
 }

@@ -25,48 +25,48 @@ import org.jspecify.annotations.Nullable;
  * Lease has expired. The standby only measures the time, and ends no quarantine early until it becomes the leader.
  * Thread-safe.
  */
-final class StandbyWatch {
+final class StandbyQuarantineWatch {
 
-    private final NodeClient nodes;
-    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> ofLeader = new CompletableFuture<>();
-    private @Nullable Watched watched;
-    private boolean hasEnded;
+    private final NodeClient nodeClient;
+    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> leaderAdmissionPolicies = new CompletableFuture<>();
+    private @Nullable WatchedSet watchedSet;
+    private boolean isStopped;
 
-    private record Watched(RedisNodeSet set, Credentials credentials) {}
+    private record WatchedSet(RedisNodeSet set, Credentials credentials) {}
 
-    StandbyWatch(NodeClient nodes) {
-        this.nodes = nodes;
+    StandbyQuarantineWatch(NodeClient nodeClient) {
+        this.nodeClient = nodeClient;
     }
 
     /**
      * Monitors the quarantines of the set and its logical sets, wherever a Redis node does not vote. Blocks on Redis.
      */
-    void watch(RedisNodeSet set, Secret ofNodes) {
-        Credentials credentials = NodeFiles.credentials(ofNodes);
+    void watch(RedisNodeSet set, Secret nodesSecret) {
+        Credentials credentials = NodeFiles.credentials(nodesSecret);
         List<String> uids = Stream.concat(
                         Stream.of(set.getMetadata().getUid()),
-                        NodeFiles.read(Optional.of(ofNodes)).users().stream()
+                        NodeFiles.read(Optional.of(nodesSecret)).users().stream()
                                 .filter(user -> !user.passwordHashes().isEmpty())
                                 .map(NodeUser::uid))
                 .toList();
         Set<String> withoutVote = new HashSet<>();
-        for (Outcome<Set<String>> node : nodes.shared(set, credentials, it -> it.voting(uids))) {
+        for (Outcome<Set<String>> node : nodeClient.shared(set, credentials, it -> it.voting(uids))) {
             if (node instanceof Outcome.Done(Set<String> voting)) {
                 uids.stream().filter(uid -> !voting.contains(uid)).forEach(withoutVote::add);
             }
         }
         synchronized (this) {
-            if (!hasEnded) {
-                watched = new Watched(set, credentials);
-                nodes.watchQuarantine(set, withoutVote, uid -> Optional.of(onceLeading(uid)), credentials);
+            if (!isStopped) {
+                watchedSet = new WatchedSet(set, credentials);
+                nodeClient.watchQuarantine(set, withoutVote, uid -> Optional.of(deferUntilLeader(uid)), credentials);
             }
         }
     }
 
     /** Returns an early admission policy whose results complete only after this replica has become the leader. */
-    private EarlyAdmission onceLeading(String uid) {
+    private EarlyAdmission deferUntilLeader(String uid) {
         CompletableFuture<EarlyAdmission> early =
-                ofLeader.thenApply(all -> all.apply(uid).orElseThrow());
+                leaderAdmissionPolicies.thenApply(all -> all.apply(uid).orElseThrow());
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
@@ -85,22 +85,22 @@ final class StandbyWatch {
      * already elapsed counts, so a quarantine may end immediately.
      */
     synchronized void handOver(Function<String, Optional<EarlyAdmission>> early) {
-        hasEnded = true;
-        watched = null;
-        ofLeader.complete(early);
+        isStopped = true;
+        watchedSet = null;
+        leaderAdmissionPolicies.complete(early);
     }
 
     /** Stops monitoring and discards the elapsed quarantine time, unless it has been handed over. */
     synchronized void pause() {
-        if (watched != null) {
-            nodes.watchQuarantine(watched.set, Set.of(), _ -> Optional.empty(), watched.credentials);
-            watched = null;
+        if (watchedSet != null) {
+            nodeClient.watchQuarantine(watchedSet.set, Set.of(), _ -> Optional.empty(), watchedSet.credentials);
+            watchedSet = null;
         }
     }
 
     /** Stops monitoring like {@link #pause}, and prevents it from starting again. */
-    synchronized void end() {
-        hasEnded = true;
+    synchronized void stop() {
+        isStopped = true;
         pause();
     }
 }
