@@ -101,7 +101,7 @@ final class LockEventSources {
         nodeSetInformer = sets;
         preparedContext = context;
         SimpleInboundEventSource<DistributedLock> otherClusters = new SimpleInboundEventSource<>("other-clusters");
-        sharedSets.serve(new ClusterLockReporter(
+        sharedSets.setLocalLocks(new ClusterLockReporter(
                 namespace -> context.getPrimaryCache().list(namespace, _ -> true),
                 namespace -> pods.list(namespace, _ -> true),
                 otherClusters::propagateEvent));

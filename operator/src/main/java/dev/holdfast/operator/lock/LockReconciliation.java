@@ -117,7 +117,7 @@ final class LockReconciliation {
         this.configuration =
                 secret.map(it -> SecretStore.decodedValue(it, LockFile.name(name))).filter(text -> !text.isEmpty());
         this.ownedConfiguration = secret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : configuration;
-        this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.find(it, name));
+        this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.findLock(it, name));
     }
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */

@@ -125,7 +125,7 @@ final class NodeSetSelector {
                         .getItems()
                 : known.list(namespace, _ -> true).toList();
         return SharingRules.checkSharedSetIsNamed(
-                lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
+                lock, sets, set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
     }
 
     /**
@@ -146,12 +146,12 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.published(set, name)).stream())
+                .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.publishedNote(set, name)).stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.checkSharedSetIsNamed(lock, shared, set -> sharedSets.notes(set, name)))
+                .or(() -> SharingRules.checkSharedSetIsNamed(lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
                 .or(() -> new SharedLockRecords(client)
-                        .setOf(namespace, name)
+                        .findNodeSetName(namespace, name)
                         .filter(former -> shared.stream()
                                 .noneMatch(set -> set.getMetadata().getName().equals(former)))
                         .map(former -> SharingRules.sharedSetDeletedReason(name, former)))

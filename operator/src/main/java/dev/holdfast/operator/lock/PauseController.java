@@ -264,7 +264,7 @@ final class PauseController {
             LockHolders pods,
             Optional<SharedLock> sharedLock) {
         boolean mayHaveStrayMarker =
-                sharedLock.map(SharedLock::hasStrayBar).orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
+                sharedLock.map(SharedLock::hasStrayPauseMarker).orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
             markerRemovals.remove(uid(lock));
             return Optional.empty();

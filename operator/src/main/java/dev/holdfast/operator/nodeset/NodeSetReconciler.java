@@ -156,7 +156,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         String operatorNamespace = dependencies.settings().operatorNamespace();
         InformerEventSource<Secret, RedisNodeSet> secrets = NodeSetEventSources.secrets(context, operatorNamespace);
         InformerEventSource<DistributedLock, RedisNodeSet> locks = NodeSetEventSources.locks(context);
-        dependencies.sharedSets().follow(context.getPrimaryCache()::get, reconcileTrigger::propagateEvent);
+        dependencies.sharedSets().setNodeSetCache(context.getPrimaryCache()::get, reconcileTrigger::propagateEvent);
         SecretStore opened = new SecretStore(dependencies.client(), secrets, operatorNamespace);
         secretStore = opened;
         tenantDirectory = tenantDirectoryFactory.apply(

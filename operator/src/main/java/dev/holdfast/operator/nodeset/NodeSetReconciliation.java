@@ -161,7 +161,7 @@ final class NodeSetReconciliation {
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
         ExternalLogin login = ExternalLogin.of(set, secrets);
         Credentials credentials = login.credentials();
-        Optional<LocalNodes.Applied> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
+        Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
         Inspection found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = login.explain(found);
@@ -173,7 +173,7 @@ final class NodeSetReconciliation {
         if (NodeSetNames.sharingClusters(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
-        status.replacement = local.map(it -> dependencies.localNodes.advance(it, credentials, nodes, errors));
+        status.replacement = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
         status.localNode = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = login.defect();
         return status;

@@ -54,7 +54,7 @@ public sealed interface NodeSetResolution {
         String name = set.getMetadata().getName();
         List<String> clusters = NodeSetNames.sharingClusters(set);
         if (!clusters.isEmpty() && !clusters.contains(cluster)) {
-            ClusterAgreement refusal = ClusterAgreement.withoutName(cluster, set);
+            ClusterAgreement refusal = ClusterAgreement.clusterNameMissing(cluster, set);
             return new Waiting(refusal.reason(), refusal.message());
         }
         if (!NodeBootstrap.isAdmitted(set)) {

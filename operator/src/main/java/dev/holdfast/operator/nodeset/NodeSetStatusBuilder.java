@@ -119,7 +119,7 @@ final class NodeSetStatusBuilder {
         String reason = bootstrap.isOver() ? "NoQuorum" : bootstrap.reason();
         Conditions conditions = new Conditions(before, set.getMetadata().getGeneration(), wallClock);
         agreement
-                .filter(ClusterAgreement::keepsThisClusterOut)
+                .filter(ClusterAgreement::excludesThisCluster)
                 .ifPresentOrElse(
                         refusal -> conditions.set("Ready", false, refusal.reason(), refusal.message()),
                         () -> conditions.set(

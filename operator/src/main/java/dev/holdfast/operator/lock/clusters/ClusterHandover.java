@@ -10,7 +10,7 @@ import dev.holdfast.crds.DistributedLockStatus.HandOverRequest;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.clusters.ClusterLockReport.MoveRequest;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
-import dev.holdfast.operator.nodeset.clusters.SharedLock.Renewed;
+import dev.holdfast.operator.nodeset.clusters.SharedLock.ActiveLease;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -109,7 +109,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         });
     }
 
-    private static ClusterHandover requested(String requestText, Renewed lease) {
+    private static ClusterHandover requested(String requestText, ActiveLease lease) {
         return of(
                 requestText,
                 lease.token(),
@@ -146,11 +146,11 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
      * requested a hand-over. The request's fencing token identifies the holder.
      */
     public static Optional<ResignRequest> resignRequestForHolder(DistributedLock lock, SharedLock sharedLock) {
-        if (!sharedLock.pausingElsewhere().isEmpty()) {
+        if (!sharedLock.otherPausingClusters().isEmpty()) {
             return sharedLock.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
         }
         Stream<MoveRequest> others = sharedLock.sharing().others().stream()
-                .map(cluster -> ClusterLockReport.parse(sharedLock.notes().getOrDefault(cluster, "")))
+                .map(cluster -> ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, "")))
                 .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet ? onSharedSet.request().stream() : Stream.empty());
         return sharedLock.lease()
                 .flatMap(lease -> Stream.concat(pendingRequest(lock).stream(), others)

@@ -33,7 +33,7 @@ public record ClusterLockReporter(
         implements SharedSets.LocalLocks {
 
     @Override
-    public Set<String> on(RedisNodeSet set) {
+    public Set<String> lockNamesOn(RedisNodeSet set) {
         return locks.apply(set.getMetadata().getNamespace())
                 .filter(lock ->
                         set.getMetadata().getName().equals(lock.getSpec().nodeSet()))
@@ -42,7 +42,7 @@ public record ClusterLockReporter(
     }
 
     @Override
-    public Map<String, String> notes(RedisNodeSet set) {
+    public Map<String, String> notesToPublish(RedisNodeSet set) {
         String name = set.getMetadata().getName();
         Map<String, List<Pod>> podsByLock = new HashMap<>();
         pods.apply(set.getMetadata().getNamespace())
@@ -89,7 +89,7 @@ public record ClusterLockReporter(
     }
 
     @Override
-    public Set<String> sharedIn(Map<String, String> notes) {
+    public Set<String> sharedLockNames(Map<String, String> notes) {
         return notes.entrySet().stream()
                 .filter(note -> ClusterLockReport.parse(note.getValue()) instanceof ClusterLockReport.OnSharedSet)
                 .map(Map.Entry::getKey)
@@ -97,7 +97,7 @@ public record ClusterLockReporter(
     }
 
     @Override
-    public void changed(ResourceID lock) {
+    public void onLockChanged(ResourceID lock) {
         onChange.accept(lock);
     }
 }

@@ -42,7 +42,7 @@ public record CrossClusterStatus(
         return new CrossClusterStatus(
                 cluster,
                 remoteLease(sharedLock).filter(_ -> pods.leases().isEmpty()).map(CrossClusterStatus::toStatusHolder),
-                sharedLock.map(SharedLock::pausingElsewhere).orElse(List.of()),
+                sharedLock.map(SharedLock::otherPausingClusters).orElse(List.of()),
                 cluster.map(_ -> sharedLock.map(it -> StandbyReadyCondition.of(lock, pods, it)).orElse(StandbyReadyCondition.UNKNOWN)),
                 ClusterHandover.next(lock, cluster.isPresent(), sharedLock),
                 sharedSetNotNamed);
@@ -62,10 +62,10 @@ public record CrossClusterStatus(
      * token no longer holds the lock.
      */
     public static long remoteHolderToken(Optional<SharedLock> sharedLock) {
-        return remoteLease(sharedLock).map(SharedLock.Renewed::token).orElse(0L);
+        return remoteLease(sharedLock).map(SharedLock.ActiveLease::token).orElse(0L);
     }
 
-    private static Optional<SharedLock.Renewed> remoteLease(Optional<SharedLock> sharedLock) {
+    private static Optional<SharedLock.ActiveLease> remoteLease(Optional<SharedLock> sharedLock) {
         return sharedLock.flatMap(it ->
                 it.lease().filter(lease -> !lease.cluster().equals(it.sharing().cluster())));
     }
@@ -74,7 +74,7 @@ public record CrossClusterStatus(
      * Builds the status entry for a holder in another cluster. Its start time is derived from the fencing token, which
      * is the holder's wall time in microseconds unless an earlier holder's clock was ahead.
      */
-    private static Holder toStatusHolder(SharedLock.Renewed lease) {
+    private static Holder toStatusHolder(SharedLock.ActiveLease lease) {
         Instant since = Instant.ofEpochSecond(lease.token() / 1_000_000);
         return new Holder(Sharing.podOf(lease.holder()), null, null, lease.token(), since.toString(), lease.cluster());
     }

@@ -110,7 +110,7 @@ public final class SharingRules {
                 "SharedSetDeleted",
                 "clusters shared this lock on " + NodeSetNames.displayName(set)
                         + ", and another cluster may still hold it; apply that set and name it in nodeSet, or, if no other cluster runs this lock, delete the Secret "
-                        + SharedLockRecords.secretOf(lock));
+                        + SharedLockRecords.secretName(lock));
     }
 
     /**
@@ -135,7 +135,7 @@ public final class SharingRules {
         }
         boolean isFirst = isFirstConfigurationFor(nodes, configuration);
         return checkSpecIsShareable(lock)
-                .or(() -> sharedLock.flatMap(SharedLock::refusal).map(it -> new Waiting(it.reason(), it.message())))
+                .or(() -> sharedLock.flatMap(SharedLock::exclusionReason).map(it -> new Waiting(it.reason(), it.message())))
                 .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
                 .<NodeSetResolution>map(refusal -> refusal)
                 .orElse(nodes);
@@ -176,13 +176,13 @@ public final class SharingRules {
      */
     private static Optional<Waiting> checkOtherClusterReports(Ready ready, Optional<SharedLock> sharedLock) {
         String set = NodeSetNames.displayName(ready.nodes().name());
-        if (sharedLock.filter(SharedLock::hasName).isEmpty()) {
+        if (sharedLock.filter(SharedLock::isNotePublished).isEmpty()) {
             return Optional.of(new Waiting(
                     "NodeSetStarting", "the operator has not reached a quorum of " + set + " yet; see its status"));
         }
         Sharing sharing = sharedLock.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
-            String note = sharedLock.orElseThrow().notes().get(cluster);
+            String note = sharedLock.orElseThrow().notesByCluster().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.hasQuorum()) {

@@ -28,17 +28,17 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
     }
 
     static StandbyReadyCondition of(DistributedLock lock, LockHolders pods, SharedLock sharedLock) {
-        if (sharedLock.pods().isEmpty()) {
+        if (sharedLock.contenders().isEmpty()) {
             return UNKNOWN;
         }
         // The wait queue on the Redis nodes lists only pods that campaign, so otherwise use the operators' reports.
         boolean hasQueue =
-                lock.getSpec().mode() == Mode.Leader && sharedLock.pausing().isEmpty();
+                lock.getSpec().mode() == Mode.Leader && sharedLock.pausingClusters().isEmpty();
         List<ClusterShare> clusters = sharedLock.sharing().clusters().stream()
                 .map(cluster -> new ClusterShare(
                         cluster,
                         hasQueue ? queuedCandidateCount(sharedLock, cluster) : reportedCandidateCount(sharedLock, cluster, pods),
-                        sharedLock.pausing().contains(cluster) ? true : null))
+                        sharedLock.pausingClusters().contains(cluster) ? true : null))
                 .toList();
         String missing = clusters.stream()
                 .filter(cluster -> cluster.candidates() == 0)
@@ -52,7 +52,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
 
     /** How many pods of a cluster hold the lock or wait for it. */
     static int queuedCandidateCount(SharedLock sharedLock, String cluster) {
-        return (int) sharedLock.pods().stream()
+        return (int) sharedLock.contenders().stream()
                 .flatMap(pods -> pods.candidates().stream())
                 .filter(name -> Sharing.clusterOf(name).equals(cluster))
                 .count();
@@ -62,13 +62,13 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         if (cluster.equals(sharedLock.sharing().cluster())) {
             return pods.candidateCount();
         }
-        return !sharedLock.silent().contains(cluster) && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
+        return !sharedLock.unresponsiveClusters().contains(cluster) && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
                 ? onSharedSet.candidates()
                 : 0;
     }
 
     private static ClusterLockReport reportOf(SharedLock sharedLock, String cluster) {
-        return ClusterLockReport.parse(sharedLock.notes().getOrDefault(cluster, ""));
+        return ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, ""));
     }
 
     private static String noCandidateMessage(String cluster, String set, SharedLock sharedLock) {
@@ -76,7 +76,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         if (cluster.equals(sharedLock.sharing().cluster())) {
             return none;
         }
-        if (sharedLock.silent().contains(cluster)) {
+        if (sharedLock.unresponsiveClusters().contains(cluster)) {
             return none + ", and its operator does not reach the Redis nodes";
         }
         return switch (reportOf(sharedLock, cluster)) {

@@ -30,47 +30,47 @@ public record ClusterAgreement(String reason, String message) {
      * The age up to which a cluster's report counts as current. Operators report every few seconds, so this leaves time
      * for an operator restart.
      */
-    static final Duration RECENT = Duration.ofMinutes(1);
+    static final Duration MAX_REPORT_AGE = Duration.ofMinutes(1);
 
-    private static final String AGREED = "SameServers";
-    private static final String NAME_MISSING = "ClusterNameMissing";
-    private static final String NAME_TAKEN = "ClusterNameTaken";
-    private static final String NOT_REACHED = "NotReached";
-    private static final String OTHER_SERVER = "OtherServer";
-    private static final String OTHER_LEASE = "OtherMaxLease";
+    private static final String REASON_SAME_SERVERS = "SameServers";
+    private static final String REASON_NAME_MISSING = "ClusterNameMissing";
+    private static final String REASON_NAME_TAKEN = "ClusterNameTaken";
+    private static final String REASON_NOT_REACHED = "NotReached";
+    private static final String REASON_SERVER_MISMATCH = "OtherServer";
+    private static final String REASON_MAX_LEASE_MISMATCH = "OtherMaxLease";
 
     /**
      * The failure reasons in order of precedence. Misconfigurations come first, because an unreached node may be
      * temporary.
      */
-    private static final List<String> ORDER = List.of(OTHER_LEASE, OTHER_SERVER, NOT_REACHED);
+    private static final List<String> REASON_PRECEDENCE = List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NOT_REACHED);
 
     /**
      * How far the server IDs in a report may lag behind the report, which lists those of the previous polling round.
      */
-    private static final Duration ROUND = Duration.ofSeconds(10);
+    private static final Duration MAX_REPORT_LAG = Duration.ofSeconds(10);
 
     public boolean isAgreed() {
-        return reason.equals(AGREED);
+        return reason.equals(REASON_SAME_SERVERS);
     }
 
     /**
      * Whether this cluster's pods must not use the node set, because its cluster name is not listed or is already
      * taken.
      */
-    public boolean keepsThisClusterOut() {
-        return reason.equals(NAME_MISSING) || reason.equals(NAME_TAKEN);
+    public boolean excludesThisCluster() {
+        return reason.equals(REASON_NAME_MISSING) || reason.equals(REASON_NAME_TAKEN);
     }
 
     /**
      * Returns the condition for a cluster whose name is empty or is not listed in the node set's
      * {@code external.sharingClusters}.
      */
-    public static ClusterAgreement withoutName(String cluster, RedisNodeSet set) {
+    public static ClusterAgreement clusterNameMissing(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""
                 + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.sharingClusters(set)) + ')';
         return new ClusterAgreement(
-                NAME_MISSING,
+                REASON_NAME_MISSING,
                 cluster.isEmpty()
                         ? "this cluster has no name; set clusterName of the chart to its name in " + listed
                         : "this cluster's name " + cluster + " is not in " + listed
@@ -80,31 +80,31 @@ public record ClusterAgreement(String reason, String message) {
     /**
      * Returns a {@code NotReached} condition, for Redis nodes that this or another cluster has not been able to read.
      */
-    static ClusterAgreement unread(String why) {
-        return new ClusterAgreement(NOT_REACHED, why);
+    static ClusterAgreement nodesNotRead(String why) {
+        return new ClusterAgreement(REASON_NOT_REACHED, why);
     }
 
     static ClusterAgreement of(RedisNodeSet set, Sharing sharing, Reading reading) {
         if (reading.name() instanceof Name.Taken(var identity)) {
-            return taken(set, sharing.cluster(), identity);
+            return clusterNameTaken(set, sharing.cluster(), identity);
         }
         List<String> addresses = NodeSetNames.addresses(set);
         Stream<ClusterAgreement> own = IntStream.range(0, addresses.size())
-                .filter(place -> reading.servers().get(place).isEmpty())
-                .mapToObj(place -> notReached(sharing.cluster(), addresses.get(place)));
+                .filter(nodeIndex -> reading.servers().get(nodeIndex).isEmpty())
+                .mapToObj(nodeIndex -> notReached(sharing.cluster(), addresses.get(nodeIndex)));
         boolean isAnyRead = reading.servers().stream().anyMatch(Optional::isPresent);
         Stream<ClusterAgreement> others =
-                sharing.others().stream().filter(_ -> isAnyRead).flatMap(cluster -> compare(set, cluster, reading));
+                sharing.others().stream().filter(_ -> isAnyRead).flatMap(cluster -> findMismatch(set, cluster, reading));
         return Stream.concat(others, own)
-                .min(Comparator.comparingInt(found -> ORDER.indexOf(found.reason)))
+                .min(Comparator.comparingInt(found -> REASON_PRECEDENCE.indexOf(found.reason)))
                 .orElseGet(() -> new ClusterAgreement(
-                        AGREED, "the clusters " + String.join(", ", sharing.clusters()) + " reach the same servers"));
+                        REASON_SAME_SERVERS, "the clusters " + String.join(", ", sharing.clusters()) + " reach the same servers"));
     }
 
-    private static ClusterAgreement taken(RedisNodeSet set, String cluster, String identity) {
+    private static ClusterAgreement clusterNameTaken(RedisNodeSet set, String cluster, String identity) {
         NodeSetNames names = NodeSetNames.of(set);
         return new ClusterAgreement(
-                NAME_TAKEN,
+                REASON_NAME_TAKEN,
                 "another cluster uses these Redis nodes under the name " + cluster
                         + "; if this cluster is a copy, give it other"
                         + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
@@ -112,54 +112,54 @@ public record ClusterAgreement(String reason, String message) {
                         + identity);
     }
 
-    private static Stream<ClusterAgreement> compare(RedisNodeSet set, String cluster, Reading reading) {
+    private static Stream<ClusterAgreement> findMismatch(RedisNodeSet set, String cluster, Reading reading) {
         List<String> addresses = NodeSetNames.addresses(set);
         ClusterReport report = reading.reports().get(cluster);
         if (report == null) {
-            return Stream.of(unread("cluster " + cluster + " has not reached " + String.join(", ", addresses)
+            return Stream.of(nodesNotRead("cluster " + cluster + " has not reached " + String.join(", ", addresses)
                     + "; apply this set there, with the same namespace and name, and read its status there"));
         }
-        if (report.age().compareTo(RECENT) > 0) {
-            return Stream.of(unread("cluster " + cluster + " has not reached the Redis nodes for over a minute;"
+        if (report.age().compareTo(MAX_REPORT_AGE) > 0) {
+            return Stream.of(nodesNotRead("cluster " + cluster + " has not reached the Redis nodes for over a minute;"
                     + " if it is gone for good, remove it from external.clusters"));
         }
-        long longest = set.getSpec().maxLeaseDuration().toMillis();
-        if (report.maxLease().toMillis() != longest) {
+        long maxLeaseMillis = set.getSpec().maxLeaseDuration().toMillis();
+        if (report.maxLease().toMillis() != maxLeaseMillis) {
             return Stream.of(new ClusterAgreement(
-                    OTHER_LEASE,
+                    REASON_MAX_LEASE_MISMATCH,
                     "cluster " + cluster + " has maxLeaseDuration "
-                            + report.maxLease().toMillis() + "ms, not " + longest + "ms"));
+                            + report.maxLease().toMillis() + "ms, not " + maxLeaseMillis + "ms"));
         }
         if (report.servers().size() != addresses.size()) {
             return Stream.of(new ClusterAgreement(
-                    OTHER_SERVER,
+                    REASON_SERVER_MISMATCH,
                     "cluster " + cluster + " has " + report.servers().size() + " Redis nodes, not "
                             + addresses.size()));
         }
         return IntStream.range(0, addresses.size())
-                .mapToObj(place -> compare(
+                .mapToObj(nodeIndex -> findMismatch(
                         cluster,
                         report,
-                        place,
-                        addresses.get(place),
-                        reading.servers().get(place)))
+                        nodeIndex,
+                        addresses.get(nodeIndex),
+                        reading.servers().get(nodeIndex)))
                 .flatMap(Optional::stream);
     }
 
-    private static Optional<ClusterAgreement> compare(
-            String cluster, ClusterReport report, int place, String address, Optional<Reached> here) {
-        String there = report.servers().get(place);
-        if (there.equals(ClusterReport.NO_SERVER)) {
+    private static Optional<ClusterAgreement> findMismatch(
+            String cluster, ClusterReport report, int nodeIndex, String address, Optional<Reached> localView) {
+        String reportedServerId = report.servers().get(nodeIndex);
+        if (reportedServerId.equals(ClusterReport.NO_SERVER)) {
             return Optional.of(notReached(cluster, address));
         }
-        return here.filter(server -> !server.id().equals(there))
-                .map(server -> server.uptime().compareTo(report.age().plus(ROUND)) < 0
+        return localView.filter(server -> !server.id().equals(reportedServerId))
+                .map(server -> server.uptime().compareTo(report.age().plus(MAX_REPORT_LAG)) < 0
                         ? notReached(cluster, address) // The server may have restarted since the report.
                         : new ClusterAgreement(
-                                OTHER_SERVER, "cluster " + cluster + " reaches another server at " + address));
+                                REASON_SERVER_MISMATCH, "cluster " + cluster + " reaches another server at " + address));
     }
 
     private static ClusterAgreement notReached(String cluster, String address) {
-        return unread("cluster " + cluster + " has not reached " + address);
+        return nodesNotRead("cluster " + cluster + " has not reached " + address);
     }
 }

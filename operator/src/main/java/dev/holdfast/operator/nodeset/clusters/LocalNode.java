@@ -26,9 +26,9 @@ import java.util.Optional;
  * node's Kubernetes objects, which are like those of other managed nodes but are exposed to other clusters.
  *
  * @param name the name of the node, which is also the name of this cluster
- * @param place the index of the node in its set
+ * @param nodeIndex the index of the node in its set
  */
-record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
+record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) {
 
     /** Returns the Redis node that this cluster's operator runs for the set, or empty if it runs none. */
     static Optional<LocalNode> of(RedisNodeSet set, String cluster) {
@@ -45,7 +45,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
 
     /** The name of the node's StatefulSet and Service. */
     String objectName() {
-        return names().nodeName(place);
+        return names().nodeName(nodeIndex);
     }
 
     Endpoint endpoint() {
@@ -53,7 +53,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
     }
 
     /** Returns the spec of an equivalent managed node set that contains only this node. */
-    RedisNodeSetSpec spec() {
+    RedisNodeSetSpec singleNodeSpec() {
         RedisNodeSetSpec spec = set.getSpec();
         return new RedisNodeSetSpec(
                 1,
@@ -76,7 +76,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
      * all clusters have reached it.
      */
     Service service() {
-        Service service = resources("").service(place);
+        Service service = resources("").service(nodeIndex);
         // Use a mutable copy, because the operator SDK modifies this map when it compares the Service.
         service.getMetadata().setAnnotations(new HashMap<>(entry.serviceAnnotations()));
         service.getSpec().setClusterIP(null);
@@ -100,7 +100,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
         return policy;
     }
 
-    List<PodDisruptionBudget> budgets() {
+    List<PodDisruptionBudget> disruptionBudgets() {
         return resources("").budgets();
     }
 
@@ -109,15 +109,15 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
      *
      * @param fingerprint the hash of the node's files, from {@link LocalNodeFiles#write}
      * @param assignsUsers see {@link NodeSetResources#statefulSets}
-     * @param present the existing StatefulSet, if there is one
+     * @param existing the existing StatefulSet, if there is one
      */
-    StatefulSet statefulSet(String fingerprint, boolean assignsUsers, Collection<StatefulSet> present) {
+    StatefulSet statefulSet(String fingerprint, boolean assignsUsers, Collection<StatefulSet> existing) {
         // This cluster runs only one node, so there is nothing to spread. With a fixed rule, changing scheduling.spread
         // does not restart the pod.
-        return resources(fingerprint).statefulSet(place, assignsUsers, present, SpreadRule.SKEW_PREFERRED);
+        return resources(fingerprint).statefulSet(nodeIndex, assignsUsers, existing, SpreadRule.SKEW_PREFERRED);
     }
 
     private NodeSetResources resources(String fingerprint) {
-        return new NodeSetResources(spec(), names(), new Loaded(fingerprint, false, NodeSetNames.usesTls(set)));
+        return new NodeSetResources(singleNodeSpec(), names(), new Loaded(fingerprint, false, NodeSetNames.usesTls(set)));
     }
 }

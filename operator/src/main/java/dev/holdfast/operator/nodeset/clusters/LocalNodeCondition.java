@@ -9,29 +9,29 @@ import java.util.List;
 /** The {@code LocalNodeReady} condition: whether the Redis node that this cluster runs is reachable at its address. */
 public record LocalNodeCondition(String reason, String message) {
 
-    private static final String ANSWERS = "NodeAnswers";
+    private static final String REASON_REACHABLE = "NodeAnswers";
 
-    public static LocalNodeCondition of(LocalNodes.Applied applied, List<Node> seen) {
-        LocalNode node = applied.node();
-        if (applied.defect().isPresent()) {
+    public static LocalNodeCondition of(LocalNodes.AppliedNode appliedNode, List<Node> nodeStates) {
+        LocalNode node = appliedNode.node();
+        if (appliedNode.credentialsError().isPresent()) {
             return new LocalNodeCondition(
                     "CredentialsUnusable",
                     "the operator cannot start or change Redis node " + node.name() + ": "
-                            + applied.defect().get());
+                            + appliedNode.credentialsError().get());
         }
         String pod = NodeSetNames.podName(node.objectName());
         String address = node.entry().address();
-        return seen.get(node.place()).state() == State.Unreachable
+        return nodeStates.get(node.nodeIndex()).state() == State.Unreachable
                 ? new LocalNodeCondition(
                         "NodeSilent",
                         "Redis node " + node.name() + " does not answer at " + address
                                 + "; see whether its pod runs, and whether that address leads to its Service: kubectl get -n "
                                 + node.names().namespace() + " pod/" + pod + " service/" + node.objectName())
                 : new LocalNodeCondition(
-                        ANSWERS, "Redis node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
+                        REASON_REACHABLE, "Redis node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
     }
 
     public void addTo(Conditions conditions) {
-        conditions.set("LocalNodeReady", reason.equals(ANSWERS), reason, message);
+        conditions.set("LocalNodeReady", reason.equals(REASON_REACHABLE), reason, message);
     }
 }

@@ -30,26 +30,26 @@ final class LocalNodeFiles {
      * Key in the credentials Secret for an additional password. The Redis node accepts it, but no client logs in with
      * it.
      */
-    private static final String SECOND_PASSWORD = "second-password";
+    private static final String SECOND_PASSWORD_KEY = "second-password";
 
-    private static final String AUTHORITY_KEY = "ca.key";
+    private static final String CA_PRIVATE_KEY_FILE = "ca.key";
 
     /**
      * Key in the node's Secret for a random salt. The salt prevents the hash in the pod's annotation from revealing a
      * weak password.
      */
-    private static final String SALT = "salt";
+    private static final String SALT_KEY = "salt";
 
-    private static final Pattern USER = Pattern.compile("[A-Za-z0-9:._-]{1,128}");
+    private static final Pattern USERNAME_PATTERN = Pattern.compile("[A-Za-z0-9:._-]{1,128}");
 
     private final LocalNode node;
     private final NodeUser user;
-    private final Optional<UserProvidedCa> authority;
+    private final Optional<UserProvidedCa> certificateAuthority;
 
     private LocalNodeFiles(LocalNode node, NodeUser user, Optional<UserProvidedCa> authority) {
         this.node = node;
         this.user = user;
-        this.authority = authority;
+        this.certificateAuthority = authority;
     }
 
     /** Thrown if a Redis node cannot run with the credentials in the Secret. The message says how to fix them. */
@@ -68,7 +68,7 @@ final class LocalNodeFiles {
         }
         String where = "in Secret " + login.name() + ", ";
         NodeClient.Credentials credentials = login.credentials();
-        if (!USER.matcher(credentials.user()).matches() || credentials.user().equals("default")) {
+        if (!USERNAME_PATTERN.matcher(credentials.user()).matches() || credentials.user().equals("default")) {
             throw new UnusableCredentialsException(where + "write a username of letters, digits, '.', '_', ':' and '-',"
                     + " such as holdfast; the user default is switched off");
         }
@@ -77,7 +77,7 @@ final class LocalNodeFiles {
         }
         // Sort the hashes, so that swapping the two passwords does not restart the node.
         List<String> hashes = Stream.of(
-                        credentials.password(), login.value(SECOND_PASSWORD).strip())
+                        credentials.password(), login.value(SECOND_PASSWORD_KEY).strip())
                 .filter(password -> !password.isEmpty())
                 .map(NodeUser::hash)
                 .distinct()
@@ -90,7 +90,7 @@ final class LocalNodeFiles {
                     user,
                     NodeSetNames.usesTls(node.set())
                             ? Optional.of(UserProvidedCa.read(
-                                    credentials.certificateAuthority(), login.value(AUTHORITY_KEY), now))
+                                    credentials.certificateAuthority(), login.value(CA_PRIVATE_KEY_FILE), now))
                             : Optional.empty());
         } catch (UnusableAuthorityException e) {
             throw new UnusableCredentialsException(where + e.getMessage());
@@ -104,31 +104,31 @@ final class LocalNodeFiles {
      */
     String write(SecretStore store, Instant now) {
         NodeSetNames names = node.names();
-        String certificate = authority.map(it -> certify(it, store, now)).orElse("");
+        String certificate = certificateAuthority.map(it -> ensureCertificate(it, store, now)).orElse("");
         Optional<Secret> before = store.find(names.namespace(), names.nodeFilesSecretName());
-        String salt = value(before, SALT).isEmpty() ? NodeFiles.newPassword() : value(before, SALT);
+        String salt = secretValue(before, SALT_KEY).isEmpty() ? NodeFiles.newPassword() : secretValue(before, SALT_KEY);
         String users = NodeUser.file(List.of(user));
         // The ACL user may not change the node's configuration at run time, so set the connection limit in the file.
-        String configuration = RedisConfiguration.text(node.spec()) + "maxclients "
-                + RedisConfiguration.maxClients(node.spec()) + '\n';
+        String configuration = RedisConfiguration.text(node.singleNodeSpec()) + "maxclients "
+                + RedisConfiguration.maxClients(node.singleNodeSpec()) + '\n';
         write(
                 store,
                 before,
                 names.nodeFilesSecretName(),
-                Map.of(RedisConfiguration.FILE, configuration, NodeFiles.USERS, users, SALT, salt));
+                Map.of(RedisConfiguration.FILE, configuration, NodeFiles.USERS, users, SALT_KEY, salt));
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
     /** Returns the CA's expiry time if it expires soon. See {@link UserProvidedCa#expiryIfNear}. */
-    Optional<Instant> nearExpiry(Instant now) {
-        return authority.flatMap(it -> it.expiryIfNear(now));
+    Optional<Instant> imminentCaExpiry(Instant now) {
+        return certificateAuthority.flatMap(it -> it.expiryIfNear(now));
     }
 
     /** Issues or renews the node's certificate if necessary, stores it in its Secret, and returns the PEM chain. */
-    private String certify(UserProvidedCa signer, SecretStore store, Instant now) {
+    private String ensureCertificate(UserProvidedCa signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.tlsSecretName());
-        ChainAndKey stored = new ChainAndKey(value(before, NodeFiles.CERTIFICATE), value(before, NodeFiles.KEY));
+        ChainAndKey stored = new ChainAndKey(secretValue(before, NodeFiles.CERTIFICATE), secretValue(before, NodeFiles.KEY));
         ChainAndKey current = signer.renewIfDue(stored, node.endpoint().host(), now);
         write(
                 store,
@@ -152,7 +152,7 @@ final class LocalNodeFiles {
         store.write(before, wanted);
     }
 
-    private static String value(Optional<Secret> secret, String key) {
+    private static String secretValue(Optional<Secret> secret, String key) {
         return secret.map(it -> SecretStore.decodedValue(it, key)).orElse("");
     }
 }

@@ -4,7 +4,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.clusters.LocalNodes.Applied;
+import dev.holdfast.operator.nodeset.clusters.LocalNodes.AppliedNode;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -32,20 +32,20 @@ final class LocalNodeRestart {
      * How long after requesting the restart lock the eviction may still start. The rest of the lock's duration is
      * reserved for the eviction and for the next reconciliation, which extends the lock.
      */
-    private static final Duration LATEST_EVICTION = RestartTurn.LENGTH.dividedBy(2);
+    private static final Duration MAX_EVICTION_DELAY = RestartTurn.LENGTH.dividedBy(2);
 
     /**
      * Substrings of errors that show that a node runs with outdated credentials: Redis rejects the login, or Java
      * rejects a certificate that has expired or comes from another CA.
      */
-    private static final List<String> MISFITS =
+    private static final List<String> CREDENTIAL_MISMATCH_ERRORS =
             List.of("WRONGPASS", "certification path", "Path does not chain", "Signature does not match", "NotAfter:");
 
-    private final NodeClient nodes;
+    private final NodeClient nodeClient;
     private final NodeReplacement replacement;
 
-    LocalNodeRestart(NodeClient nodes, NodeReplacement replacement) {
-        this.nodes = nodes;
+    LocalNodeRestart(NodeClient nodeClient, NodeReplacement replacement) {
+        this.nodeClient = nodeClient;
         this.replacement = replacement;
     }
 
@@ -53,20 +53,20 @@ final class LocalNodeRestart {
      * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
      * returned plan counts only this cluster's node.
      */
-    ReplacementPlan advance(Applied applied, Credentials credentials, List<Node> seen, ApplyErrors errors) {
-        LocalNode node = applied.node();
-        if (applied.statefulSet().isEmpty()) {
-            return waiting("Redis node " + node.name() + " has a StatefulSet");
+    ReplacementPlan restartIfOutdated(AppliedNode appliedNode, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+        LocalNode node = appliedNode.node();
+        if (appliedNode.statefulSet().isEmpty()) {
+            return waitingUntil("Redis node " + node.name() + " has a StatefulSet");
         }
-        StatefulSet statefulSet = applied.statefulSet().get();
-        Node own = seen.get(node.place());
+        StatefulSet statefulSet = appliedNode.statefulSet().get();
+        Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
         errors.runRequired("Pod", () -> replacement.showVotes(List.of(statefulSet), asPod));
-        boolean isEnding = applied.pod()
+        boolean isTerminating = appliedNode.pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
-        if (isEnding || own.state() != State.Voting) {
-            onTurn(node, credentials, turn -> {
+        if (isTerminating || own.state() != State.Voting) {
+            withRestartLock(node, credentials, turn -> {
                 turn.extend();
                 return true;
             });
@@ -75,17 +75,17 @@ final class LocalNodeRestart {
         if (member.isUpToDate()) {
             return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
-        if (isEnding || !member.isOutdated()) {
-            return waiting("Redis node " + node.name() + " has a new pod");
+        if (isTerminating || !member.isOutdated()) {
+            return waitingUntil("Redis node " + node.name() + " has a new pod");
         }
-        if (applied.defect().isPresent()) {
-            return waiting("the credentials are corrected");
+        if (appliedNode.credentialsError().isPresent()) {
+            return waitingUntil("the credentials are corrected");
         }
-        Optional<String> obstacle = hasNoVote(own, applied.pod().orElseThrow())
+        Optional<String> obstacle = canRestartWithoutLock(own, appliedNode.pod().orElseThrow())
                 ? Optional.empty()
-                : missingVote(seen).or(() -> takeTurn(node, credentials));
+                : describeMissingVote(nodeStates).or(() -> acquireRestartLock(node, credentials));
         if (obstacle.isPresent()) {
-            return waiting(obstacle.get());
+            return waitingUntil(obstacle.get());
         }
         errors.applyOptional("Eviction", () -> replacement.replace(node.set(), statefulSet));
         return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
@@ -97,24 +97,24 @@ final class LocalNodeRestart {
      * cannot be acquired on such nodes. A running node that is merely unreachable from this operator may still vote for
      * other clusters.
      */
-    static boolean hasNoVote(Node own, Pod pod) {
+    static boolean canRestartWithoutLock(Node own, Pod pod) {
         String reason = Objects.requireNonNullElse(own.reason(), "");
         return switch (own.state()) {
             case Voting -> false;
             case Quarantined -> true;
-            case Unreachable -> !runs(pod) || MISFITS.stream().anyMatch(reason::contains);
+            case Unreachable -> !areContainersReady(pod) || CREDENTIAL_MISMATCH_ERRORS.stream().anyMatch(reason::contains);
         };
     }
 
-    private static boolean runs(Pod pod) {
+    private static boolean areContainersReady(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getConditions().stream())
                 .anyMatch(it ->
                         it.getType().equals("ContainersReady") && it.getStatus().equals("True"));
     }
 
-    private static Optional<String> missingVote(List<Node> seen) {
-        return seen.stream()
+    private static Optional<String> describeMissingVote(List<Node> nodeStates) {
+        return nodeStates.stream()
                 .filter(node -> node.state() != State.Voting)
                 .findFirst()
                 .map(node -> "Redis node " + node.name() + " votes again");
@@ -125,25 +125,25 @@ final class LocalNodeRestart {
      *
      * @return what the restart must wait for, or empty if the node may be stopped now
      */
-    private Optional<String> takeTurn(LocalNode node, Credentials credentials) {
-        long began = System.nanoTime();
-        if (!onTurn(node, credentials, RestartTurn::take)) {
+    private Optional<String> acquireRestartLock(LocalNode node, Credentials credentials) {
+        long startNanos = System.nanoTime();
+        if (!withRestartLock(node, credentials, RestartTurn::take)) {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
-        return missingVote(nodes.inspect(node.set(), credentials).nodes())
+        return describeMissingVote(nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
-                        .filter(_ -> System.nanoTime() - began > LATEST_EVICTION.toNanos()));
+                        .filter(_ -> System.nanoTime() - startNanos > MAX_EVICTION_DELAY.toNanos()));
     }
 
-    private boolean onTurn(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
-        return nodes.shared(
+    private boolean withRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
+        return nodeClient.shared(
                 node.set(),
                 credentials,
                 shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));
     }
 
-    private static ReplacementPlan waiting(String until) {
+    private static ReplacementPlan waitingUntil(String until) {
         return new ReplacementPlan(1, 0, Optional.empty(), Optional.of(until));
     }
 }

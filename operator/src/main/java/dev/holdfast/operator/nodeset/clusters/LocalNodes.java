@@ -27,9 +27,9 @@ import java.util.Optional;
  */
 public final class LocalNodes {
 
-    private final String cluster;
+    private final String clusterName;
     private final Clock wallClock;
-    private final NodeObjects owned;
+    private final NodeObjects dependents;
     private final EventRecorder events;
     private final LocalNodeRestart restart;
 
@@ -37,27 +37,27 @@ public final class LocalNodes {
      * A snapshot of the local node's StatefulSet and pod. It is taken after the objects are applied and before the
      * Redis nodes are inspected. In the opposite order, a pod that is replaced in between would appear to vote.
      *
-     * @param defect why the credentials are unusable, if they are; the node's files and pod template are then left
+     * @param credentialsError why the credentials are unusable, if they are; the node's files and pod template are then left
      *     unchanged
      */
-    public record Applied(
-            LocalNode node, Optional<String> defect, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
+    public record AppliedNode(
+            LocalNode node, Optional<String> credentialsError, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
 
     /**
      * Creates the manager of this cluster's Redis nodes.
      *
-     * @param cluster the name of this cluster; empty if it has none
+     * @param clusterName the name of this cluster; empty if it has none
      */
     public LocalNodes(
-            String cluster,
+            String clusterName,
             Clock wallClock,
-            NodeObjects owned,
+            NodeObjects dependents,
             NodeClient nodes,
             NodeReplacement replacement,
             EventRecorder events) {
-        this.cluster = cluster;
+        this.clusterName = clusterName;
         this.wallClock = wallClock;
-        this.owned = owned;
+        this.dependents = dependents;
         this.events = events;
         this.restart = new LocalNodeRestart(nodes, replacement);
     }
@@ -66,31 +66,31 @@ public final class LocalNodes {
      * Creates or updates the Kubernetes objects of this cluster's Redis node. Returns empty if this cluster runs no
      * node of the set.
      */
-    public Optional<Applied> apply(
+    public Optional<AppliedNode> apply(
             RedisNodeSet set,
             ExternalLogin login,
             SecretStore store,
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
-        return LocalNode.of(set, cluster).map(node -> {
-            errors.applyOptional("Service", () -> owned.services.apply(set, List.of(node.service()), context));
+        return LocalNode.of(set, clusterName).map(node -> {
+            errors.applyOptional("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
             errors.applyOptional(
-                    "NetworkPolicy", () -> owned.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.applyOptional("PodDisruptionBudget", () -> owned.budgets.apply(set, node.budgets(), context));
-            Optional<String> defect = Optional.empty();
+                    "NetworkPolicy", () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
+            errors.applyOptional("PodDisruptionBudget", () -> dependents.budgets.apply(set, node.disruptionBudgets(), context));
+            Optional<String> credentialsError = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
-                files.nearExpiry(wallClock.instant()).ifPresent(end -> warnOfExpiry(set, login, end));
+                files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, login, end));
                 errors.applyRequired("Secret", () -> files.write(store, wallClock.instant()))
-                        .ifPresent(fingerprint -> errors.applyOptional("StatefulSet", () -> run(node, fingerprint, context)));
+                        .ifPresent(fingerprint -> errors.applyOptional("StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
-                defect = Optional.of(String.valueOf(e.getMessage()));
+                credentialsError = Optional.of(String.valueOf(e.getMessage()));
             }
-            return new Applied(
+            return new AppliedNode(
                     node,
-                    defect,
-                    find(context, StatefulSet.class, node.objectName()),
-                    find(context, Pod.class, NodeSetNames.podName(node.objectName())));
+                    credentialsError,
+                    findCached(context, StatefulSet.class, node.objectName()),
+                    findCached(context, Pod.class, NodeSetNames.podName(node.objectName())));
         });
     }
 
@@ -98,7 +98,7 @@ public final class LocalNodes {
      * Records a warning Event that the CA expires soon. Kubernetes drops Events after an hour, and the next
      * reconciliation then records it again.
      */
-    private void warnOfExpiry(RedisNodeSet set, ExternalLogin login, Instant end) {
+    private void warnOfCaExpiry(RedisNodeSet set, ExternalLogin login, Instant end) {
         events.warning(
                 set,
                 "AuthorityExpiring",
@@ -106,14 +106,14 @@ public final class LocalNodes {
                 "the CA in Secret " + login.name() + " expires at " + end + "; renew it in all clusters before then");
     }
 
-    private void run(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
+    private void applyStatefulSet(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
         List<StatefulSet> present =
-                find(context, StatefulSet.class, node.objectName()).stream().toList();
-        owned.statefulSets.apply(
-                node.set(), List.of(node.statefulSet(fingerprint, owned.assignsUsers, present)), context);
+                findCached(context, StatefulSet.class, node.objectName()).stream().toList();
+        dependents.statefulSets.apply(
+                node.set(), List.of(node.statefulSet(fingerprint, dependents.assignsUsers, present)), context);
     }
 
-    private static <R extends HasMetadata> Optional<R> find(Context<RedisNodeSet> context, Class<R> kind, String name) {
+    private static <R extends HasMetadata> Optional<R> findCached(Context<RedisNodeSet> context, Class<R> kind, String name) {
         return context.getSecondaryResourcesAsStream(kind)
                 .filter(found -> found.getMetadata().getName().equals(name))
                 .findAny();
@@ -123,8 +123,8 @@ public final class LocalNodes {
      * Sets the readiness of the local node's pod from its voting state, and replaces the pod if its template is
      * outdated and that is safe now.
      */
-    public ReplacementPlan advance(
-            Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
-        return restart.advance(applied, credentials, seen, errors);
+    public ReplacementPlan restartIfOutdated(
+            AppliedNode appliedNode, NodeClient.Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+        return restart.restartIfOutdated(appliedNode, credentials, nodeStates, errors);
     }
 }

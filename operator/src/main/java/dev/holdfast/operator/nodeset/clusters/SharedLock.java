@@ -10,25 +10,25 @@ import java.util.Set;
  * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>note</em> is the
  * text that a cluster's operator publishes about a lock for the other clusters.
  *
- * @param refusal why this cluster may not use the node set, if it may not
- * @param hasName whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
- *     before {@code notes} were read
- * @param notes the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
+ * @param exclusionReason why this cluster may not use the node set, if it may not
+ * @param isNotePublished whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
+ *     before {@code notesByCluster} were read
+ * @param notesByCluster the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
  *     cluster that has never reported is absent
- * @param silent the other clusters without a recent report
- * @param pausing the clusters that were pausing the lock when a quorum of nodes last responded
- * @param hasStrayBar whether a node has a pause marker that was set by this cluster, or by no listed cluster
- * @param pods the holder and the candidates; empty if too few nodes responded
+ * @param unresponsiveClusters the other clusters without a recent report
+ * @param pausingClusters the clusters that were pausing the lock when a quorum of nodes last responded
+ * @param hasStrayPauseMarker whether a node has a pause marker that was set by this cluster, or by no listed cluster
+ * @param contenders the holder and the candidates; empty if too few nodes responded
  */
 public record SharedLock(
         Sharing sharing,
-        Optional<ClusterAgreement> refusal,
-        boolean hasName,
-        Map<String, String> notes,
-        Set<String> silent,
-        Set<String> pausing,
-        boolean hasStrayBar,
-        Optional<Contest> pods) {
+        Optional<ClusterAgreement> exclusionReason,
+        boolean isNotePublished,
+        Map<String, String> notesByCluster,
+        Set<String> unresponsiveClusters,
+        Set<String> pausingClusters,
+        boolean hasStrayPauseMarker,
+        Optional<LockContenders> contenders) {
 
     /**
      * The pods of all clusters that compete for a lock, by their holder names in Redis.
@@ -36,10 +36,10 @@ public record SharedLock(
      * @param lease the active lease; empty if no pod is renewing one
      * @param candidates the waiting pods and the holder
      */
-    public record Contest(Optional<Renewed> lease, Set<String> candidates) {}
+    public record LockContenders(Optional<ActiveLease> lease, Set<String> candidates) {}
 
     /** A lease that its holder is still renewing. Each later lease has a greater fencing token. */
-    public record Renewed(String holder, long token) {
+    public record ActiveLease(String holder, long token) {
 
         public String cluster() {
             return Sharing.clusterOf(holder);
@@ -47,12 +47,12 @@ public record SharedLock(
     }
 
     /** Returns the lock's active lease, whichever cluster its holder is in. */
-    public Optional<Renewed> lease() {
-        return pods.flatMap(Contest::lease);
+    public Optional<ActiveLease> lease() {
+        return contenders.flatMap(LockContenders::lease);
     }
 
     /** Returns the other clusters that pause the lock, in the order in which the node set lists them. */
-    public List<String> pausingElsewhere() {
-        return sharing.others().stream().filter(pausing::contains).toList();
+    public List<String> otherPausingClusters() {
+        return sharing.others().stream().filter(pausingClusters::contains).toList();
     }
 }

@@ -14,15 +14,15 @@ import java.util.Optional;
  * reference, so that it survives the deletion of the node set. Calls block on the API server. Thread-safe.
  */
 public record SharedLockRecords(KubernetesClient client) {
-    public static String secretOf(String lock) {
+    public static String secretName(String lock) {
         return "holdfast-" + lock + "-shared";
     }
 
     /** Creates the record for a lock unless it exists. Returns false if that failed and should be retried. */
-    boolean write(String namespace, String set, String lock) {
+    boolean createIfAbsent(String namespace, String set, String lock) {
         try {
-            if (setOf(namespace, lock).isEmpty()) {
-                client.resource(SecretStore.secretBuilder(set, namespace, secretOf(lock), Map.of())
+            if (findNodeSetName(namespace, lock).isEmpty()) {
+                client.resource(SecretStore.secretBuilder(set, namespace, secretName(lock), Map.of())
                                 // Remove the instance label, because Argo CD could prune an object that has it.
                                 .editMetadata()
                                 .removeFromLabels(Labels.INSTANCE)
@@ -37,9 +37,9 @@ public record SharedLockRecords(KubernetesClient client) {
     }
 
     /** Returns the name of the node set on which clusters have shared a lock of this name, if any. */
-    public Optional<String> setOf(String namespace, String lock) {
+    public Optional<String> findNodeSetName(String namespace, String lock) {
         return SecretView.CACHED
-                .read(client, namespace, secretOf(lock))
+                .read(client, namespace, secretName(lock))
                 .map(secret -> secret.getMetadata().getLabels().get(Labels.NODE_SET));
     }
 }

@@ -36,54 +36,54 @@ final class SharedSetWatch implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(SharedSetWatch.class);
 
-    private static final Duration PAUSE = Duration.ofSeconds(2);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
-    private final NodeClient nodes;
-    private final Surroundings surroundings;
+    private final NodeClient nodeClient;
+    private final Dependencies dependencies;
     private final Thread thread = Thread.ofVirtual().name("shared-set").unstarted(this::run);
 
     private volatile NodeClient.Credentials credentials;
     private volatile ClusterAgreement agreement =
-            ClusterAgreement.unread("the operator has not read the Redis nodes yet");
+            ClusterAgreement.nodesNotRead("the operator has not read the Redis nodes yet");
     private volatile Map<String, SharedLock> locks = Map.of();
-    private volatile Map<String, ClusterReport> reports = Map.of();
-    private volatile boolean over;
+    private volatile Map<String, ClusterReport> otherClusterReports = Map.of();
+    private volatile boolean stopped;
 
     /**
-     * This cluster's notes that were stored on a quorum before {@link #reports} was read. If two clusters both wait
+     * This cluster's notes that were stored on a quorum before {@link #otherClusterReports} was read. If two clusters both wait
      * until their note is in this map, at least one of them sees the other's note.
      */
-    private volatile Map<String, String> published = Map.of();
+    private volatile Map<String, String> publishedNotes = Map.of();
 
     // The following fields are confined to the polling thread.
-    private final Map<String, LockSightings> sightings = new HashMap<>();
-    private final Set<String> recorded = new HashSet<>();
-    private Map<String, String> written = Map.of();
-    private boolean hadName;
+    private final Map<String, LockObservations> observationsByLock = new HashMap<>();
+    private final Set<String> recordedLocks = new HashSet<>();
+    private Map<String, String> writtenNotes = Map.of();
+    private boolean ownedNameLastRound;
     private @Nullable ClusterBoard board;
-    private @Nullable Signing signing;
+    private @Nullable OpenEngine openEngine;
 
     /**
      * The inputs and callbacks of the polling thread.
      *
-     * @param identity returns the unique ID of this cluster; blocks on the API server
+     * @param clusterId returns the unique ID of this cluster; blocks on the API server
      * @param set returns the current node set, or empty to stop the thread
      * @param onChange called when {@link #agreement} has changed
      */
-    record Surroundings(
+    record Dependencies(
             String cluster,
-            Supplier<String> identity,
+            Supplier<String> clusterId,
             Supplier<Optional<RedisNodeSet>> set,
             SharedSets.LocalLocks locks,
             SharedLockRecords records,
             Runnable onChange) {}
 
     /** An open lock engine and the credentials that it was opened with. */
-    private record Signing(Redlock engine, NodeClient.Credentials credentials) {}
+    private record OpenEngine(Redlock engine, NodeClient.Credentials credentials) {}
 
-    SharedSetWatch(NodeClient nodes, Surroundings surroundings, NodeClient.Credentials credentials) {
-        this.nodes = nodes;
-        this.surroundings = surroundings;
+    SharedSetWatch(NodeClient nodeClient, Dependencies dependencies, NodeClient.Credentials credentials) {
+        this.nodeClient = nodeClient;
+        this.dependencies = dependencies;
         this.credentials = credentials;
     }
 
@@ -92,8 +92,8 @@ final class SharedSetWatch implements AutoCloseable {
         return this;
     }
 
-    void use(NodeClient.Credentials now) {
-        credentials = now;
+    void updateCredentials(NodeClient.Credentials updated) {
+        credentials = updated;
     }
 
     ClusterAgreement agreement() {
@@ -104,163 +104,163 @@ final class SharedSetWatch implements AutoCloseable {
         return Optional.ofNullable(locks.get(lock));
     }
 
-    Stream<String> notes(String lock) {
-        return reports.values().stream()
+    Stream<String> otherClusterNotes(String lock) {
+        return otherClusterReports.values().stream()
                 .flatMap(report -> Stream.ofNullable(report.notes().get(lock)));
     }
 
-    boolean isOver() {
-        return over;
+    boolean isStopped() {
+        return stopped;
     }
 
     @Override
     public void close() {
-        over = true;
+        stopped = true;
         thread.interrupt();
     }
 
     private void run() {
         try {
             // The first round only reads, so the second one follows without a delay.
-            surroundings.set.get().ifPresent(this::tryRound);
-            for (var set = surroundings.set.get(); set.isPresent() && !over; set = surroundings.set.get()) {
-                tryRound(set.get());
+            dependencies.set.get().ifPresent(this::pollAndReportErrors);
+            for (var set = dependencies.set.get(); set.isPresent() && !stopped; set = dependencies.set.get()) {
+                pollAndReportErrors(set.get());
                 // Poll faster while a note is not yet published, because a new lock waits for that.
-                Thread.sleep(published.keySet().containsAll(written.keySet()) ? PAUSE : PAUSE.dividedBy(10));
+                Thread.sleep(publishedNotes.keySet().containsAll(writtenNotes.keySet()) ? POLL_INTERVAL : POLL_INTERVAL.dividedBy(10));
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } finally {
-            over = true;
-            stopSigning();
+            stopped = true;
+            closeEngine();
         }
     }
 
-    private void tryRound(RedisNodeSet set) {
+    private void pollAndReportErrors(RedisNodeSet set) {
         try {
-            round(set);
+            poll(set);
         } catch (KubernetesClientException e) {
-            show(ClusterAgreement.unread("the operator cannot read the namespace kube-system, which identifies this"
+            updateAgreement(ClusterAgreement.nodesNotRead("the operator cannot read the namespace kube-system, which identifies this"
                     + " cluster (status " + e.getCode() + "); upgrade the chart's release with clusterName"));
         } catch (RuntimeException e) {
             ClusterAgreement failed =
-                    ClusterAgreement.unread("the operator cannot read the Redis nodes; its log says why");
-            if (!over && !failed.equals(agreement)) {
+                    ClusterAgreement.nodesNotRead("the operator cannot read the Redis nodes; its log says why");
+            if (!stopped && !failed.equals(agreement)) {
                 log.atError()
                         .setCause(e)
                         .addKeyValue("nodeSet", NodeSetNames.uid(set))
                         .log("a shared set was not read");
-                show(failed);
+                updateAgreement(failed);
             }
         }
     }
 
-    private void round(RedisNodeSet set) {
+    private void poll(RedisNodeSet set) {
         if (board == null) {
-            board = new ClusterBoard(surroundings.identity.get());
+            board = new ClusterBoard(dependencies.clusterId.get());
         }
-        Sharing sharing = new Sharing(surroundings.cluster, NodeSetNames.sharingClusters(set));
+        Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusters(set));
         NodeClient.Credentials login = credentials;
         NodeSet shared =
-                nodes.shared(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
-        Set<String> names = surroundings.locks.on(set);
+                nodeClient.shared(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
+        Set<String> names = dependencies.locks.lockNamesOn(set);
         String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_ANNOTATION, "");
-        Map<String, String> notes = surroundings.locks.notes(set);
+        Map<String, String> notes = dependencies.locks.notesToPublish(set);
         Reading reading = board.exchange(shared, notes, names, replaces.strip());
-        sign(shared, login, reading.name());
-        show(ClusterAgreement.of(set, sharing, reading));
+        ensureEngineOpen(shared, login, reading.name());
+        updateAgreement(ClusterAgreement.of(set, sharing, reading));
         Map<String, ClusterReport> others = new HashMap<>(reading.reports());
         others.remove(sharing.cluster());
-        reports = Map.copyOf(others);
-        publish(set, notes, reading);
-        sightings.keySet().retainAll(names);
+        otherClusterReports = Map.copyOf(others);
+        updatePublishedNotes(set, notes, reading);
+        observationsByLock.keySet().retainAll(names);
         Map<String, SharedLock> before = locks;
         locks = names.stream()
-                .collect(Collectors.toUnmodifiableMap(name -> name, name -> lock(name, sharing, reading)));
+                .collect(Collectors.toUnmodifiableMap(name -> name, name -> buildLockSnapshot(name, sharing, reading)));
         names.stream()
                 .filter(name -> !find(name).equals(Optional.ofNullable(before.get(name))))
-                .forEach(name -> surroundings.locks.changed(
+                .forEach(name -> dependencies.locks.onLockChanged(
                         new ResourceID(name, set.getMetadata().getNamespace())));
         recordSharedLocks(set, names);
     }
 
-    private void publish(RedisNodeSet set, Map<String, String> notes, Reading reading) {
-        boolean hasName = reading.name() instanceof Name.Own
+    private void updatePublishedNotes(RedisNodeSet set, Map<String, String> notes, Reading reading) {
+        boolean ownsName = reading.name() instanceof Name.Own
                 && reading.servers().stream().flatMap(Optional::stream).count()
                         > reading.servers().size() / 2;
-        Set<String> before = published.keySet();
-        published = hasName ? written : Map.of();
-        written = hasName && hadName ? notes : Map.of();
-        hadName = hasName;
-        published.keySet().stream()
+        Set<String> before = publishedNotes.keySet();
+        publishedNotes = ownsName ? writtenNotes : Map.of();
+        writtenNotes = ownsName && ownedNameLastRound ? notes : Map.of();
+        ownedNameLastRound = ownsName;
+        publishedNotes.keySet().stream()
                 .filter(lock -> !before.contains(lock))
-                .forEach(lock -> surroundings.locks.changed(
+                .forEach(lock -> dependencies.locks.onLockChanged(
                         new ResourceID(lock, set.getMetadata().getNamespace())));
     }
 
     private void recordSharedLocks(RedisNodeSet set, Set<String> own) {
         Set<String> shared = new HashSet<>(own);
-        reports.values().forEach(report -> shared.addAll(surroundings.locks.sharedIn(report.notes())));
-        recorded.retainAll(shared);
-        shared.stream().filter(recorded::add).forEach(lock -> {
-            if (!surroundings.records.write(
+        otherClusterReports.values().forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
+        recordedLocks.retainAll(shared);
+        shared.stream().filter(recordedLocks::add).forEach(lock -> {
+            if (!dependencies.records.createIfAbsent(
                     set.getMetadata().getNamespace(), set.getMetadata().getName(), lock)) {
-                recorded.remove(lock);
+                recordedLocks.remove(lock);
             }
         });
     }
 
-    Optional<String> published(String lock) {
-        return Optional.ofNullable(published.get(lock));
+    Optional<String> publishedNote(String lock) {
+        return Optional.ofNullable(publishedNotes.get(lock));
     }
 
     /**
      * Keeps a lock engine open while this cluster owns its name, and reopens it if the credentials change. Call it only
      * after writing the report, so that the other clusters know this cluster's locks before the node set starts.
      */
-    private void sign(NodeSet set, NodeClient.Credentials login, Name name) {
-        if (name instanceof Name.Taken || (signing != null && !signing.credentials.equals(login))) {
-            stopSigning();
+    private void ensureEngineOpen(NodeSet set, NodeClient.Credentials login, Name name) {
+        if (name instanceof Name.Taken || (openEngine != null && !openEngine.credentials.equals(login))) {
+            closeEngine();
         }
-        if (signing != null) {
-            signing.engine.shareWith(set.clusters());
+        if (openEngine != null) {
+            openEngine.engine.shareWith(set.clusters());
         } else if (name instanceof Name.Own) {
-            signing = new Signing(set.open("operator"), login);
+            openEngine = new OpenEngine(set.open("operator"), login);
         }
     }
 
-    private void stopSigning() {
-        if (signing != null) {
-            signing.engine.close();
-            signing = null;
+    private void closeEngine() {
+        if (openEngine != null) {
+            openEngine.engine.close();
+            openEngine = null;
         }
     }
 
-    private void show(ClusterAgreement now) {
-        if (!now.equals(agreement)) {
-            agreement = now;
-            surroundings.onChange.run();
+    private void updateAgreement(ClusterAgreement updated) {
+        if (!updated.equals(agreement)) {
+            agreement = updated;
+            dependencies.onChange.run();
         }
     }
 
-    private SharedLock lock(String name, Sharing sharing, Reading reading) {
-        LockSightings seen = sightings.computeIfAbsent(name, _ -> new LockSightings());
+    private SharedLock buildLockSnapshot(String name, Sharing sharing, Reading reading) {
+        LockObservations seen = observationsByLock.computeIfAbsent(name, _ -> new LockObservations());
         Optional<LockCensus> census = Optional.ofNullable(reading.locks().get(name));
-        Optional<SharedLock.Contest> pods = census.map(it -> seen.add(it, System.nanoTime()));
+        Optional<SharedLock.LockContenders> pods = census.map(it -> seen.observe(it, System.nanoTime()));
         return new SharedLock(
                 sharing,
-                Optional.of(agreement).filter(ClusterAgreement::keepsThisClusterOut),
-                surroundings.locks.sharedIn(published).contains(name),
-                reports.entrySet().stream()
+                Optional.of(agreement).filter(ClusterAgreement::excludesThisCluster),
+                dependencies.locks.sharedLockNames(publishedNotes).contains(name),
+                otherClusterReports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,
                                 report -> report.getValue().notes().getOrDefault(name, ""))),
                 sharing.others().stream()
-                        .filter(cluster -> Optional.ofNullable(reports.get(cluster))
-                                .filter(report -> report.age().compareTo(ClusterAgreement.RECENT) <= 0)
+                        .filter(cluster -> Optional.ofNullable(otherClusterReports.get(cluster))
+                                .filter(report -> report.age().compareTo(ClusterAgreement.MAX_REPORT_AGE) <= 0)
                                 .isEmpty())
                         .collect(Collectors.toUnmodifiableSet()),
-                seen.pausing(),
+                seen.pausingClusters(),
                 census.stream()
                         .flatMap(it -> it.bars().stream())
                         .anyMatch(by -> by.contains(sharing.cluster()) || Collections.disjoint(by, sharing.clusters())),

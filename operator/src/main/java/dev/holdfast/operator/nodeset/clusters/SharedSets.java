@@ -23,13 +23,13 @@ import org.jspecify.annotations.Nullable;
 public final class SharedSets implements AutoCloseable {
 
     private final KubernetesClient client;
-    private final NodeClient nodes;
-    private final String cluster;
+    private final NodeClient nodeClient;
+    private final String clusterName;
     /** The watch of each shared node set, by the UID of its RedisNodeSet. */
     private final Map<String, SharedSetWatch> watches = new ConcurrentHashMap<>();
 
     // These fields are set when the event sources are prepared, before the first reconciliation.
-    private volatile Function<ResourceID, Optional<RedisNodeSet>> sets = _ -> Optional.empty();
+    private volatile Function<ResourceID, Optional<RedisNodeSet>> nodeSetCache = _ -> Optional.empty();
     private volatile Consumer<ResourceID> onSetChange = _ -> {};
     private volatile @Nullable LocalLocks locks;
 
@@ -38,12 +38,12 @@ public final class SharedSets implements AutoCloseable {
     /**
      * Creates an instance that watches no node set yet.
      *
-     * @param cluster the name of this cluster; empty if it has none
+     * @param clusterName the name of this cluster; empty if it has none
      */
-    public SharedSets(KubernetesClient client, NodeClient nodes, String cluster) {
+    public SharedSets(KubernetesClient client, NodeClient nodeClient, String clusterName) {
         this.client = client;
-        this.nodes = nodes;
-        this.cluster = cluster;
+        this.nodeClient = nodeClient;
+        this.clusterName = clusterName;
     }
 
     /**
@@ -53,22 +53,22 @@ public final class SharedSets implements AutoCloseable {
     public interface LocalLocks {
 
         /** Returns the names of this cluster's locks that use the node set. */
-        Set<String> on(RedisNodeSet set);
+        Set<String> lockNamesOn(RedisNodeSet set);
 
         /**
          * Returns the note to publish to the other clusters for each lock in the set's namespace, by lock name. A note
          * must not contain spaces.
          */
-        Map<String, String> notes(RedisNodeSet set);
+        Map<String, String> notesToPublish(RedisNodeSet set);
 
         /** Returns the names of the locks that use the shared node set according to these notes. */
-        Set<String> sharedIn(Map<String, String> notes);
+        Set<String> sharedLockNames(Map<String, String> notes);
 
-        /** Called when the result of {@link #find} for this lock has changed. */
-        void changed(ResourceID lock);
+        /** Called when the result of {@link #findLock} for this lock has changed. */
+        void onLockChanged(ResourceID lock);
     }
 
-    public void serve(LocalLocks local) {
+    public void setLocalLocks(LocalLocks local) {
         locks = local;
     }
 
@@ -76,8 +76,8 @@ public final class SharedSets implements AutoCloseable {
      * Sets the cache from which node sets are read, and the callback to run when the result of {@link #agreement}
      * changes.
      */
-    public void follow(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
-        sets = cache;
+    public void setNodeSetCache(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
+        nodeSetCache = cache;
         onSetChange = onChange;
     }
 
@@ -86,36 +86,36 @@ public final class SharedSets implements AutoCloseable {
      * exists and lists this cluster.
      */
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
-        watches.values().removeIf(SharedSetWatch::isOver);
-        if (NodeSetNames.sharingClusters(set).contains(cluster)) {
+        watches.values().removeIf(SharedSetWatch::isStopped);
+        if (NodeSetNames.sharingClusters(set).contains(clusterName)) {
             SharedSetWatch watch =
-                    watches.computeIfAbsent(set.getMetadata().getUid(), uid -> begin(set, uid, credentials));
-            watch.use(credentials);
+                    watches.computeIfAbsent(set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
+            watch.updateCredentials(credentials);
             if (closed) {
                 watch.close();
             }
         }
     }
 
-    private SharedSetWatch begin(RedisNodeSet set, String uid, NodeClient.Credentials credentials) {
+    private SharedSetWatch startWatch(RedisNodeSet set, String uid, NodeClient.Credentials credentials) {
         ResourceID id = ResourceID.fromResource(set);
-        SharedSetWatch.Surroundings surroundings = new SharedSetWatch.Surroundings(
-                cluster,
-                this::identity,
-                () -> sets.apply(id)
+        SharedSetWatch.Dependencies dependencies = new SharedSetWatch.Dependencies(
+                clusterName,
+                this::readClusterId,
+                () -> nodeSetCache.apply(id)
                         .filter(it -> it.getMetadata().getUid().equals(uid))
-                        .filter(it -> NodeSetNames.sharingClusters(it).contains(cluster)),
+                        .filter(it -> NodeSetNames.sharingClusters(it).contains(clusterName)),
                 Objects.requireNonNull(locks),
                 new SharedLockRecords(client),
                 () -> onSetChange.accept(id));
-        return new SharedSetWatch(nodes, surroundings, credentials).start();
+        return new SharedSetWatch(nodeClient, dependencies, credentials).start();
     }
 
     /**
      * Returns the UID of the {@code kube-system} namespace as this cluster's ID. A copy of the cluster that is created
      * from Git or a backup has a different one.
      */
-    private String identity() {
+    private String readClusterId() {
         return client.namespaces()
                 .withName("kube-system")
                 .require()
@@ -128,19 +128,19 @@ public final class SharedSets implements AutoCloseable {
      * is only a witness, which neither writes reports nor runs a lock engine.
      */
     public Optional<ClusterAgreement> agreement(RedisNodeSet set) {
-        if (NodeSetNames.sharingClusters(set).isEmpty() || NodeSetNames.isWitness(set, cluster)) {
+        if (NodeSetNames.sharingClusters(set).isEmpty() || NodeSetNames.isWitness(set, clusterName)) {
             return Optional.empty();
         }
-        return NodeSetNames.sharingClusters(set).contains(cluster)
+        return NodeSetNames.sharingClusters(set).contains(clusterName)
                 ? watchOf(set).map(SharedSetWatch::agreement)
-                : Optional.of(ClusterAgreement.withoutName(cluster, set));
+                : Optional.of(ClusterAgreement.clusterNameMissing(clusterName, set));
     }
 
     /**
      * Returns the latest snapshot of a lock. Empty unless this cluster shares the set and has polled it since the lock
      * was created.
      */
-    public Optional<SharedLock> find(RedisNodeSet set, String lock) {
+    public Optional<SharedLock> findLock(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.find(lock));
     }
 
@@ -148,20 +148,20 @@ public final class SharedSets implements AutoCloseable {
      * Returns the notes that other clusters have published on a lock of this name. In this cluster, the lock may use a
      * different node set.
      */
-    public Stream<String> notes(RedisNodeSet set, String lock) {
-        return watchOf(set).stream().flatMap(watch -> watch.notes(lock));
+    public Stream<String> otherClusterNotes(RedisNodeSet set, String lock) {
+        return watchOf(set).stream().flatMap(watch -> watch.otherClusterNotes(lock));
     }
 
     /**
      * Returns this cluster's note on a lock, provided that it was visible to the other clusters before their
-     * {@link #notes} were read.
+     * {@link #otherClusterNotes} were read.
      */
-    public Optional<String> published(RedisNodeSet set, String lock) {
-        return watchOf(set).flatMap(watch -> watch.published(lock));
+    public Optional<String> publishedNote(RedisNodeSet set, String lock) {
+        return watchOf(set).flatMap(watch -> watch.publishedNote(lock));
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {
-        return Optional.ofNullable(watches.get(set.getMetadata().getUid())).filter(watch -> !watch.isOver());
+        return Optional.ofNullable(watches.get(set.getMetadata().getUid())).filter(watch -> !watch.isStopped());
     }
 
     @Override
