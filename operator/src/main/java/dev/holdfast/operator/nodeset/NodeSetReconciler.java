@@ -14,7 +14,7 @@ import dev.holdfast.operator.api.SpecChangeFilter;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.clusters.LocalNodes;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
-import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeObjects;
@@ -239,7 +239,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             String version =
                     set.getMetadata().getUid() + '/' + set.getMetadata().getGeneration();
             try {
-                NodeClient.Credentials read = ExternalLogin.of(set, secrets).credentials();
+                NodeClient.Credentials read = ExternalCredentialsSecret.of(set, secrets).credentials();
                 externalCredentialsCache.put(id, new CachedCredentials(version, read));
                 return read;
             } catch (IllegalStateException | KubernetesClientException e) {

@@ -13,7 +13,7 @@ import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.nodeset.clusters.LocalNodeCondition;
 import dev.holdfast.operator.nodeset.clusters.LocalNodes;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
-import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
@@ -159,12 +159,12 @@ final class NodeSetReconciliation {
      * node.
      */
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
-        ExternalLogin login = ExternalLogin.of(set, secrets);
+        ExternalCredentialsSecret login = ExternalCredentialsSecret.of(set, secrets);
         Credentials credentials = login.credentials();
         Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
         Inspection found = dependencies.nodeClient.inspect(set, credentials);
-        List<Node> nodes = login.explain(found);
+        List<Node> nodes = login.explainLoginFailures(found);
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.external(set), nodes);
         status.failureCauses = found.causes();
         if (!NodeSetNames.isDurable(set)) {
@@ -175,7 +175,7 @@ final class NodeSetReconciliation {
         }
         status.replacement = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
         status.localNode = local.map(it -> LocalNodeCondition.of(it, nodes));
-        status.credentialsSecretError = login.defect();
+        status.credentialsSecretError = login.validationError();
         return status;
     }
 

@@ -6,7 +6,7 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.UserProvidedCa;
 import dev.holdfast.operator.certificates.UserProvidedCa.UnusableAuthorityException;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
@@ -61,8 +61,8 @@ final class LocalNodeFiles {
         }
     }
 
-    static LocalNodeFiles of(LocalNode node, ExternalLogin login, Instant now) throws UnusableCredentialsException {
-        Optional<String> defect = login.defect();
+    static LocalNodeFiles of(LocalNode node, ExternalCredentialsSecret login, Instant now) throws UnusableCredentialsException {
+        Optional<String> defect = login.validationError();
         if (defect.isPresent() && login.value(SidecarFiles.PASSWORD).isEmpty()) {
             throw new UnusableCredentialsException(defect.get());
         }

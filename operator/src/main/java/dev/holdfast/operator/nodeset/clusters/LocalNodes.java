@@ -7,7 +7,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.clusters.LocalNodeFiles.UnusableCredentialsException;
-import dev.holdfast.operator.nodeset.external.ExternalLogin;
+import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeObjects;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
@@ -68,7 +68,7 @@ public final class LocalNodes {
      */
     public Optional<AppliedNode> apply(
             RedisNodeSet set,
-            ExternalLogin login,
+            ExternalCredentialsSecret login,
             SecretStore store,
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
@@ -98,7 +98,7 @@ public final class LocalNodes {
      * Records a warning Event that the CA expires soon. Kubernetes drops Events after an hour, and the next
      * reconciliation then records it again.
      */
-    private void warnOfCaExpiry(RedisNodeSet set, ExternalLogin login, Instant end) {
+    private void warnOfCaExpiry(RedisNodeSet set, ExternalCredentialsSecret login, Instant end) {
         events.warning(
                 set,
                 "AuthorityExpiring",

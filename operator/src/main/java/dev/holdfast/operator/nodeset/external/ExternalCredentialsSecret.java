@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 /**
  * The credentials Secret of an external node set. Provides its values, and diagnoses missing keys and rejected logins.
  */
-public final class ExternalLogin {
+public final class ExternalCredentialsSecret {
 
     private final String name;
     private final Optional<Secret> secret;
@@ -30,15 +30,15 @@ public final class ExternalLogin {
      * @param name the name of the Secret; empty if the set names none
      * @param secret the Secret; empty if it does not exist
      */
-    ExternalLogin(String name, Optional<Secret> secret) {
+    ExternalCredentialsSecret(String name, Optional<Secret> secret) {
         this.name = name;
         this.secret = secret;
     }
 
     /** Reads the set's {@code external.credentialsSecret} from the API server. */
-    public static ExternalLogin of(RedisNodeSet set, SecretStore store) {
+    public static ExternalCredentialsSecret of(RedisNodeSet set, SecretStore store) {
         Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
-        return new ExternalLogin(
+        return new ExternalCredentialsSecret(
                 name.orElse(""),
                 name.flatMap(it -> store.readAny(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
@@ -66,7 +66,7 @@ public final class ExternalLogin {
      * Returns an error message if the Secret or a required key is missing. New pods then cannot start, because the
      * kubelet cannot mount the files. The operator and running pods may still reach the Redis nodes.
      */
-    public Optional<String> defect() {
+    public Optional<String> validationError() {
         if (name.isEmpty()) {
             return Optional.empty();
         }
@@ -90,22 +90,22 @@ public final class ExternalLogin {
      * Returns the inspected nodes. For each node that rejected the login, the likely problem with the Secret is
      * prepended to its reason.
      */
-    public List<Node> explain(NodeClient.Inspection found) {
+    public List<Node> explainLoginFailures(NodeClient.Inspection found) {
         return found.nodes().stream()
                 .map(node -> found.causes().get(node.name()) == FailureCause.PASSWORD_REFUSED
-                        ? new Node(node.name(), node.address(), node.state(), cause() + " (" + node.reason() + ')')
+                        ? new Node(node.name(), node.address(), node.state(), loginFailureCause() + " (" + node.reason() + ')')
                         : node)
                 .toList();
     }
 
-    private String cause() {
+    private String loginFailureCause() {
         if (name.isEmpty()) {
             return "the node set has no external.credentialsSecret; name a Secret with username and password";
         }
-        return defect().orElseGet(this::wrongLogin);
+        return validationError().orElseGet(this::describeRejectedLogin);
     }
 
-    private String wrongLogin() {
+    private String describeRejectedLogin() {
         String password = value(PASSWORD);
         if (password.isBlank()) {
             return "the password in Secret " + name + " is empty";

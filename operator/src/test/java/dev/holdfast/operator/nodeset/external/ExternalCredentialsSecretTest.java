@@ -27,13 +27,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Secrets as people write them, against a real server with a password. */
 @TestInstance(Lifecycle.PER_CLASS)
-class ExternalLoginTest {
+class ExternalCredentialsSecretTest {
 
     private final RedisProcess server;
     private final RedisNodeSet set;
     private final RedisNodeClient nodes = new RedisNodeClient();
 
-    ExternalLoginTest() throws IOException {
+    ExternalCredentialsSecretTest() throws IOException {
         server = RedisProcess.any("--requirepass", "right");
         set = Serialization.unmarshal("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -49,35 +49,35 @@ class ExternalLoginTest {
         server.close();
     }
 
-    private static ExternalLogin login(Map<String, String> texts) {
-        return new ExternalLogin(
+    private static ExternalCredentialsSecret login(Map<String, String> texts) {
+        return new ExternalCredentialsSecret(
                 "login",
                 Optional.of(SecretStore.secretBuilder("shared", "shop", "login", texts).build()));
     }
 
-    private static ExternalLogin login(String user, String password) {
+    private static ExternalCredentialsSecret login(String user, String password) {
         return login(Map.of("username", user, "password", password));
     }
 
-    private Node inspect(ExternalLogin login) {
-        return login.explain(nodes.inspect(set, login.credentials())).getFirst();
+    private Node inspect(ExternalCredentialsSecret login) {
+        return login.explainLoginFailures(nodes.inspect(set, login.credentials())).getFirst();
     }
 
     /** A server that is new to the set is in quarantine, which only a user that has logged in can see. */
     @ParameterizedTest
     @ValueSource(strings = {"", "\n", "\r\n", " "})
     void whiteSpaceAtTheEndIsLeftOutAsSidecarsDo(String end) {
-        ExternalLogin login = login("default" + end, "right" + end);
+        ExternalCredentialsSecret login = login("default" + end, "right" + end);
 
         assertThat(inspect(login).state()).isEqualTo(State.Quarantined);
-        assertThat(login.defect()).isEmpty();
+        assertThat(login.validationError()).isEmpty();
     }
 
     static Stream<Arguments> mistakes() {
         String refused = "the Redis node does not accept the username and the password in Secret login";
         return Stream.of(
-                Arguments.of(new ExternalLogin("", Optional.empty()), "the node set has no external.credentialsSecret"),
-                Arguments.of(new ExternalLogin("login", Optional.empty()), "Secret login does not exist"),
+                Arguments.of(new ExternalCredentialsSecret("", Optional.empty()), "the node set has no external.credentialsSecret"),
+                Arguments.of(new ExternalCredentialsSecret("login", Optional.empty()), "Secret login does not exist"),
                 Arguments.of(
                         login(Map.of("redis-password", "right")),
                         "Secret login has no key username and no key password;"),
@@ -91,7 +91,7 @@ class ExternalLoginTest {
 
     @ParameterizedTest
     @MethodSource("mistakes")
-    void aRefusedLoginNamesItsCause(ExternalLogin login, String cause) {
+    void aRefusedLoginNamesItsCause(ExternalCredentialsSecret login, String cause) {
         Node node = inspect(login);
 
         assertThat(node.state()).isEqualTo(State.Unreachable);
@@ -100,18 +100,18 @@ class ExternalLoginTest {
 
     @Test
     void aSecretWithoutAUserLetsOnlyTheOperatorIn() {
-        ExternalLogin login = login(Map.of("password", "right"));
+        ExternalCredentialsSecret login = login(Map.of("password", "right"));
 
         assertThat(inspect(login).state()).isEqualTo(State.Quarantined);
-        assertThat(login.defect().orElseThrow()).startsWith("Secret login has no key username;");
+        assertThat(login.validationError().orElseThrow()).startsWith("Secret login has no key username;");
     }
 
     @Test
     void anotherFailureIsNotBlamedOnTheSecret() {
         Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time");
 
-        assertThat(new ExternalLogin("login", Optional.empty())
-                        .explain(new NodeClient.Inspection(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
+        assertThat(new ExternalCredentialsSecret("login", Optional.empty())
+                        .explainLoginFailures(new NodeClient.Inspection(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
                 .containsExactly(silent);
     }
 }
