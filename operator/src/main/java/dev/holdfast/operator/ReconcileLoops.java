@@ -331,7 +331,7 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     private static boolean hasAdmittedNodes(RedisNodeSet set) {
-        return set.getSpec().external() == null && NodeBootstrap.isAdmitted(set);
+        return set.getSpec().external() == null && NodeBootstrap.isBootstrapped(set);
     }
 
     /** Starts the periodic tasks of the leader. Later calls do nothing. */

@@ -296,7 +296,7 @@ public final class NamespaceNodeSets {
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The status may lag behind the admission, so also trust the previous snapshot of the same set.
-        boolean isAdmitted = NodeBootstrap.isAdmitted(set)
+        boolean isAdmitted = NodeBootstrap.isBootstrapped(set)
                 || (before != null
                         && before.isAdmitted
                         && before.set

@@ -12,7 +12,7 @@ import dev.holdfast.operator.api.SecretStore.SecretConflictException;
 import dev.holdfast.operator.api.SecretStore.NamespaceState;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
-import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.NodeFiles.Tls;
@@ -125,7 +125,7 @@ final class NodeSetSecrets {
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
-                        ? Optional.of(NodeCertificates.current(set, store, isCopy, trustedCaBundles(set, intact, before), now))
+                        ? Optional.of(NodeCertificates.ensureCurrent(set, store, isCopy, trustedCaBundles(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
@@ -165,7 +165,7 @@ final class NodeSetSecrets {
             SidecarPassword login = after.get(i);
             // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
             // it has no sidecars yet.
-            if (!login.password().isEmpty() && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isAdmitted(set))) {
+            if (!login.password().isEmpty() && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
                 String where = namespaceOf(login.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
@@ -188,7 +188,7 @@ final class NodeSetSecrets {
                 .anyMatch(user -> namespaceOf(user).isEmpty()
                         && !user.uid().isEmpty()
                         && !user.uid().equals(set.getMetadata().getUid()));
-        return NodeObjects.isOf(set, record) && !hasUserOfAnother;
+        return NodeDependentResources.ownsSecret(set, record) && !hasUserOfAnother;
     }
 
     /**

@@ -17,7 +17,7 @@ import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
-import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
@@ -113,7 +113,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         this.events = new EventRecorder(client, wallClock);
         this.clusterNodeSet = settings.clusterNodeSet()
                 .map(spec -> new ClusterNodeSetApplier(client, events, settings.operatorNamespace(), spec));
-        NodeObjects objects = new NodeObjects(client);
+        NodeDependentResources objects = new NodeDependentResources(client);
         NodeReplacement replacement = new NodeReplacement(client, events);
         this.dependencies = new NodeSetReconciliation.Dependencies(
                 client,
@@ -131,7 +131,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     private RedisNodeSetStatus bootstrapInProgressStatus(RedisNodeSet set) {
-        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.begun(), List.of());
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.inProgress(), List.of());
         status.configured = configuredCondition(set);
         return status.build(dependencies.wallClock());
     }
@@ -161,9 +161,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         secretStore = opened;
         tenantDirectory = tenantDirectoryFactory.apply(
                 new Tenants.DirectoryContext(context.getPrimaryCache()::list, locks, opened, events, reconcileTrigger::propagateEvent));
-        NodeObjects objects = dependencies.dependentResources();
+        NodeDependentResources objects = dependencies.dependentResources();
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(EventSourceUtils.dependentEventSources(
-                context, objects.services, objects.statefulSets, objects.budgets, objects.networkPolicies));
+                context, objects.services, objects.statefulSets, objects.disruptionBudgets, objects.networkPolicies));
         sources.addAll(List.of(secrets, locks, reconcileTrigger, NodeSetEventSources.pods(context)));
         return sources;
     }
@@ -194,7 +194,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     public boolean isOpenShift() {
-        return dependencies.dependentResources().assignsUsers;
+        return dependencies.dependentResources().platformAssignsUserIds;
     }
 
     /**

@@ -17,13 +17,13 @@ import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
-import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.managed.NodeSetResources;
 import dev.holdfast.operator.nodeset.managed.NodeVolumes;
-import dev.holdfast.operator.nodeset.managed.PendingPods;
-import dev.holdfast.operator.nodeset.managed.RefusedPods;
+import dev.holdfast.operator.nodeset.managed.PendingPodDiagnosis;
+import dev.holdfast.operator.nodeset.managed.PodCreationFailures;
 import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
@@ -84,7 +84,7 @@ final class NodeSetReconciliation {
             Clock wallClock,
             NodeSetSettings settings,
             NodeClient nodeClient,
-            NodeObjects dependentResources,
+            NodeDependentResources dependentResources,
             NodeBootstrap bootstrap,
             NodeReplacement replacement,
             NodeSpread spreader,
@@ -118,27 +118,27 @@ final class NodeSetReconciliation {
         return pollInterval(status);
     }
 
-    /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code external}. */
+    /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code progressOfExternalSet}. */
     private NodeSetStatusBuilder reconcileManagedNodes() {
         Optional<NodeFiles> updated = errors.applyRequired("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
             return new NodeSetStatusBuilder(
-                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(describeApplyErrors())), List.of());
+                    set, Progress.fromStatus(set).orElseGet(() -> Progress.objectRejected(describeApplyErrors())), List.of());
         }
         NodeFiles files = updated.get();
         Survey placement = analyzePlacement();
         applyObjects(files, placement);
-        List<StatefulSet> statefulSets = NodeObjects.statefulSetsOf(set, context);
-        new RefusedPods(dependencies.client).addTo(errors, statefulSets);
-        PendingPods pending = new PendingPods(context.getSecondaryResources(Pod.class));
-        Progress bootstrap = dependencies.bootstrap.admit(set, files.credentials(), pending, errors);
+        List<StatefulSet> statefulSets = NodeDependentResources.statefulSetsOf(set, context);
+        new PodCreationFailures(dependencies.client).addTo(errors, statefulSets);
+        PendingPodDiagnosis pending = new PendingPodDiagnosis(context.getSecondaryResources(Pod.class));
+        Progress bootstrap = dependencies.bootstrap.bootstrapIfNeeded(set, files.credentials(), pending, errors);
         // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
         Supplier<Inspection> inspect =
-                () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
+                () -> bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
         Supplier<List<Node>> inspection = () -> inspect.get().nodes();
         Inspection found = inspect.get();
-        List<Node> nodes = found.nodes().stream().map(pending::explain).toList();
+        List<Node> nodes = found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCauses = found.causes();
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
@@ -146,16 +146,16 @@ final class NodeSetReconciliation {
             takeOverStandbyWatch(haveKeptKeys);
         }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
-        errors.runRequired("Pod", () -> dependencies.replacement.showVotes(statefulSets, nodes));
+        errors.runRequired("Pod", () -> dependencies.replacement.syncReadinessGates(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
         status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
         status.isRotatingPassword = tenants.isRotatingPassword(files);
-        status.capacity = bootstrap.isOver() ? tenants.capacityCondition() : Optional.empty();
+        status.capacity = bootstrap.isComplete() ? tenants.capacityCondition() : Optional.empty();
         return status;
     }
 
     /**
-     * Reconciles a set with {@code external}: inspects its Redis nodes and, in a multi-cluster set, runs this cluster's
+     * Reconciles a set with {@code progressOfExternalSet}: inspects its Redis nodes and, in a multi-cluster set, runs this cluster's
      * node.
      */
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
@@ -165,7 +165,7 @@ final class NodeSetReconciliation {
         dependencies.sharedSets.watch(set, credentials);
         Inspection found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = login.explainLoginFailures(found);
-        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.external(set), nodes);
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
         status.failureCauses = found.causes();
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
@@ -181,15 +181,15 @@ final class NodeSetReconciliation {
 
     /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
     private Survey analyzePlacement() {
-        List<StatefulSet> present = NodeObjects.statefulSetsOf(set, context);
+        List<StatefulSet> present = NodeDependentResources.statefulSetsOf(set, context);
         boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
                 == set.getSpec().nodes();
         return dependencies.spreader.survey(
-                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isAdmitted(set), areReady);
+                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isBootstrapped(set), areReady);
     }
 
     private void applyObjects(NodeFiles files, Survey placement) {
-        NodeObjects objects = dependencies.dependentResources;
+        NodeDependentResources objects = dependencies.dependentResources;
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(
                 dependencies.settings.operatorNamespace(), tenants.spansAllNamespaces(), dependencies.settings.operatorCidrs());
@@ -197,12 +197,12 @@ final class NodeSetReconciliation {
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors().applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
         errors.applyOptional("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
-        errors.applyOptional("PodDisruptionBudget", () -> objects.budgets.apply(set, wanted.budgets(), context));
+        errors.applyOptional("PodDisruptionBudget", () -> objects.disruptionBudgets.apply(set, wanted.disruptionBudgets(), context));
         errors.applyOptional(
                 "StatefulSet",
                 () -> objects.statefulSets.apply(
                         set,
-                        wanted.statefulSets(objects.assignsUsers, placement.present(), placement::ruleOf),
+                        wanted.statefulSets(objects.platformAssignsUserIds, placement.present(), placement::ruleOf),
                         context));
     }
 
@@ -289,11 +289,11 @@ final class NodeSetReconciliation {
     private boolean replaceOutdatedPod(
             NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatusBuilder status) {
         Optional<Instant> heldUntil =
-                NodeCertificates.heldUntil(files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
+                NodeCertificates.restartsBlockedUntil(files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
         ReplacementPlan plan =
-                dependencies.replacement.advance(set, statefulSets, status.nodes, heldUntil, inspection, errors);
-        status.replacement = status.bootstrap.isOver() ? Optional.of(plan) : Optional.empty();
-        return plan.isOver() && heldUntil.isEmpty();
+                dependencies.replacement.replaceNextIfSafe(set, statefulSets, status.nodes, heldUntil, inspection, errors);
+        status.replacement = status.bootstrap.isComplete() ? Optional.of(plan) : Optional.empty();
+        return plan.isComplete() && heldUntil.isEmpty();
     }
 
     /**
@@ -307,7 +307,7 @@ final class NodeSetReconciliation {
                 statefulSets,
                 () -> isUpToDate
                         && errors.isEmpty()
-                        && NodeObjects.allowsEviction(set, context)
+                        && NodeDependentResources.allowsEviction(set, context)
                         && inspection.get().stream()
                                         .filter(node -> node.state() == State.Voting)
                                         .count()
@@ -328,7 +328,7 @@ final class NodeSetReconciliation {
         if (wanted.equals(set.getStatus())) {
             return;
         }
-        if (status.bootstrap.isOver()) {
+        if (status.bootstrap.isComplete()) {
             StatusPatch.write(dependencies.client, set, wanted);
         } else {
             // Use optimistic locking, because another replica may have recorded bootstrap progress that is not in the
@@ -344,6 +344,6 @@ final class NodeSetReconciliation {
                     : HEALTHY_POLL_INTERVAL;
         }
         boolean stopsAllLocks = tenants.spansAllNamespaces() && !status.hasQuorum();
-        return status.bootstrap.isOver() && !stopsAllLocks ? DEGRADED_POLL_INTERVAL : STARTUP_POLL_INTERVAL;
+        return status.bootstrap.isComplete() && !stopsAllLocks ? DEGRADED_POLL_INTERVAL : STARTUP_POLL_INTERVAL;
     }
 }

@@ -57,7 +57,7 @@ public sealed interface NodeSetResolution {
             ClusterAgreement refusal = ClusterAgreement.clusterNameMissing(cluster, set);
             return new Waiting(refusal.reason(), refusal.message());
         }
-        if (!NodeBootstrap.isAdmitted(set)) {
+        if (!NodeBootstrap.isBootstrapped(set)) {
             return new Waiting("NodeSetStarting", "the Redis nodes of RedisNodeSet \"" + name + "\" are starting");
         }
         Optional<Sharing> sharing = clusters.isEmpty() ? Optional.empty() : Optional.of(new Sharing(cluster, clusters));

@@ -80,7 +80,7 @@ final class NodeSetStatusBuilder {
     }
 
     boolean isHealthy() {
-        return allVote() && replacement.map(ReplacementPlan::isOver).orElse(true) && !isRotatingPassword;
+        return allVote() && replacement.map(ReplacementPlan::isComplete).orElse(true) && !isRotatingPassword;
     }
 
     boolean hasQuorum() {
@@ -116,7 +116,7 @@ final class NodeSetStatusBuilder {
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
-        String reason = bootstrap.isOver() ? "NoQuorum" : bootstrap.reason();
+        String reason = bootstrap.isComplete() ? "NoQuorum" : bootstrap.reason();
         Conditions conditions = new Conditions(before, set.getMetadata().getGeneration(), wallClock);
         agreement
                 .filter(ClusterAgreement::excludesThisCluster)
@@ -128,8 +128,8 @@ final class NodeSetStatusBuilder {
                                 isQuorate ? "Ready" : reason,
                                 appendSecretError(isQuorate ? votes : notReadyMessage(votes))));
         conditions
-                .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
-                .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
+                .set(Progress.CONDITION_TYPE, bootstrap.isComplete(), bootstrap.reason(), bootstrap.message())
+                .set(Progress.LEGACY_CONDITION_TYPE, bootstrap.isComplete(), bootstrap.legacyReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
                 .set("AllNodesVoting", allVote(), missing.misconfigurationReason(failureCauses).orElse(strength), votes)
                 // The legacy name of AllNodesVoting, from format 0. Scripts wait for it, and know only two reasons.
@@ -165,7 +165,7 @@ final class NodeSetStatusBuilder {
                 .filter(it -> !it.isAgreed())
                 .map(it -> "a new set starts when every cluster reaches every Redis node; " + it.message() + "; ")
                 .orElse("");
-        return bootstrap.isOver() ? cause + votes : bootstrap.message();
+        return bootstrap.isComplete() ? cause + votes : bootstrap.message();
     }
 
     /**
@@ -180,8 +180,8 @@ final class NodeSetStatusBuilder {
     }
 
     private void setUpToDateCondition(ReplacementPlan progress, Conditions conditions) {
-        boolean isOver = progress.isOver() && !isRotatingPassword;
-        String reason = progress.isOver() ? "ChangingPassword" : "Replacing";
+        boolean isOver = progress.isComplete() && !isRotatingPassword;
+        String reason = progress.isComplete() ? "ChangingPassword" : "Replacing";
         conditions.set(
                 "UpToDate",
                 isOver,

@@ -37,8 +37,8 @@ class NodeBootstrapTest {
     }
 
     private static String stage(RedisNodeSet set) {
-        Progress progress = Progress.recorded(set).orElseThrow();
-        return progress.isOver() ? "over" : progress.isBegun() ? "begun" : "starting";
+        Progress progress = Progress.fromStatus(set).orElseThrow();
+        return progress.isComplete() ? "over" : progress.isInProgress() ? "begun" : "starting";
     }
 
     static Stream<RedisNodeSet> releasedSets() {
@@ -49,14 +49,14 @@ class NodeBootstrapTest {
     @MethodSource("releasedSets")
     void theNodesOfAReleasedVersionAreNotNew(RedisNodeSet set) {
         assertThat(stage(set)).isEqualTo("over");
-        assertThat(NodeBootstrap.isAdmitted(set)).isTrue();
+        assertThat(NodeBootstrap.isBootstrapped(set)).isTrue();
     }
 
     @Test
     void onlyNodesWithoutARecordOrWithARecordThatNoneHasVotedMayBeNew() {
         RedisNodeSet created = with();
         created.setStatus(null);
-        assertThat(Progress.recorded(created)).isEmpty();
+        assertThat(Progress.fromStatus(created)).isEmpty();
 
         assertThat(stage(with())).isEqualTo("over");
         assertThat(stage(with(condition("Ready", "False", "NodesStarting")))).isEqualTo("over");
@@ -94,10 +94,10 @@ class NodeBootstrapTest {
     @Test
     void anOperatorOfFormat0CanReadTheRecord() {
         RedisNodeSet set = with();
-        List<Condition> begun = new NodeSetStatusBuilder(set, Progress.begun(), List.of())
+        List<Condition> begun = new NodeSetStatusBuilder(set, Progress.inProgress(), List.of())
                 .build(Clock.systemUTC())
                 .conditions();
-        List<Condition> over = new NodeSetStatusBuilder(set, Progress.fresh(), List.of())
+        List<Condition> over = new NodeSetStatusBuilder(set, Progress.succeeded(), List.of())
                 .build(Clock.systemUTC())
                 .conditions();
 

@@ -33,7 +33,7 @@ class NonVotingNodesTest {
             """, RedisNodeSet.class);
 
     private RedisNodeSetStatus status(Clock clock, Node... seen) {
-        return new NodeSetStatusBuilder(set, Progress.fresh(), List.of(seen)).build(clock);
+        return new NodeSetStatusBuilder(set, Progress.succeeded(), List.of(seen)).build(clock);
     }
 
     private Condition condition(String type, Node... seen) {
@@ -70,7 +70,7 @@ class NonVotingNodesTest {
                 VOTES,
                 new Node("1", "b:6379", State.Unreachable, "no answer in time"),
                 new Node("2", "c:6379", State.Quarantined, "any words"));
-        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.fresh(), seen);
+        NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.succeeded(), seen);
         status.failureCauses = Map.of("1", FailureCause.TIMEOUT, "2", cause);
 
         assertThat(status.build(Clock.systemUTC()).conditions())

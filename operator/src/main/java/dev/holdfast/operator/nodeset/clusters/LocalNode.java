@@ -7,7 +7,7 @@ import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.managed.NodeSetResources;
-import dev.holdfast.operator.nodeset.managed.NodeSetResources.Loaded;
+import dev.holdfast.operator.nodeset.managed.NodeSetResources.StartupFiles;
 import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.Service;
@@ -101,7 +101,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     }
 
     List<PodDisruptionBudget> disruptionBudgets() {
-        return resources("").budgets();
+        return resources("").disruptionBudgets();
     }
 
     /**
@@ -118,6 +118,6 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     }
 
     private NodeSetResources resources(String fingerprint) {
-        return new NodeSetResources(singleNodeSpec(), names(), new Loaded(fingerprint, false, NodeSetNames.usesTls(set)));
+        return new NodeSetResources(singleNodeSpec(), names(), new StartupFiles(fingerprint, false, NodeSetNames.usesTls(set)));
     }
 }

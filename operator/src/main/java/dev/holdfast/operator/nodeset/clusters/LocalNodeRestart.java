@@ -61,7 +61,7 @@ final class LocalNodeRestart {
         StatefulSet statefulSet = appliedNode.statefulSet().get();
         Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
-        errors.runRequired("Pod", () -> replacement.showVotes(List.of(statefulSet), asPod));
+        errors.runRequired("Pod", () -> replacement.syncReadinessGates(List.of(statefulSet), asPod));
         boolean isTerminating = appliedNode.pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
@@ -71,11 +71,11 @@ final class LocalNodeRestart {
                 return true;
             });
         }
-        ReplacementPlan.Member member = ReplacementPlan.Member.of(statefulSet, ReplacementPlan.Vote.UNKNOWN);
-        if (member.isUpToDate()) {
+        ReplacementPlan.NodeUpdateState nodeUpdateState = ReplacementPlan.NodeUpdateState.of(statefulSet, ReplacementPlan.VoteState.UNKNOWN);
+        if (nodeUpdateState.isUpToDate()) {
             return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
-        if (isTerminating || !member.isOutdated()) {
+        if (isTerminating || !nodeUpdateState.isOutdated()) {
             return waitingUntil("Redis node " + node.name() + " has a new pod");
         }
         if (appliedNode.credentialsError().isPresent()) {
@@ -87,7 +87,7 @@ final class LocalNodeRestart {
         if (obstacle.isPresent()) {
             return waitingUntil(obstacle.get());
         }
-        errors.applyOptional("Eviction", () -> replacement.replace(node.set(), statefulSet));
+        errors.applyOptional("Eviction", () -> replacement.evictIfOutdated(node.set(), statefulSet));
         return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
     }
 

@@ -8,7 +8,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.clusters.LocalNodeFiles.UnusableCredentialsException;
 import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
-import dev.holdfast.operator.nodeset.managed.NodeObjects;
+import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -29,7 +29,7 @@ public final class LocalNodes {
 
     private final String clusterName;
     private final Clock wallClock;
-    private final NodeObjects dependents;
+    private final NodeDependentResources dependents;
     private final EventRecorder events;
     private final LocalNodeRestart restart;
 
@@ -51,7 +51,7 @@ public final class LocalNodes {
     public LocalNodes(
             String clusterName,
             Clock wallClock,
-            NodeObjects dependents,
+            NodeDependentResources dependents,
             NodeClient nodes,
             NodeReplacement replacement,
             EventRecorder events) {
@@ -76,7 +76,7 @@ public final class LocalNodes {
             errors.applyOptional("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
             errors.applyOptional(
                     "NetworkPolicy", () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.applyOptional("PodDisruptionBudget", () -> dependents.budgets.apply(set, node.disruptionBudgets(), context));
+            errors.applyOptional("PodDisruptionBudget", () -> dependents.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
             Optional<String> credentialsError = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
@@ -110,7 +110,7 @@ public final class LocalNodes {
         List<StatefulSet> present =
                 findCached(context, StatefulSet.class, node.objectName()).stream().toList();
         dependents.statefulSets.apply(
-                node.set(), List.of(node.statefulSet(fingerprint, dependents.assignsUsers, present)), context);
+                node.set(), List.of(node.statefulSet(fingerprint, dependents.platformAssignsUserIds, present)), context);
     }
 
     private static <R extends HasMetadata> Optional<R> findCached(Context<RedisNodeSet> context, Class<R> kind, String name) {

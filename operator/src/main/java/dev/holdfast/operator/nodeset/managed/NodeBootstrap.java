@@ -29,147 +29,147 @@ import java.util.stream.Stream;
 public final class NodeBootstrap {
 
     private final KubernetesClient client;
-    private final NodeClient nodes;
+    private final NodeClient nodeClient;
     private final EventRecorder events;
-    private final Function<RedisNodeSet, RedisNodeSetStatus> begunStatus;
+    private final Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatus;
 
     /**
      * Creates the bootstrap step for all node sets.
      *
-     * @param begunStatus builds the status of a set whose progress is {@link Progress#begun}
+     * @param inProgressStatus builds the status of a set whose progress is {@link Progress#inProgress}
      */
     public NodeBootstrap(
             KubernetesClient client,
-            NodeClient nodes,
+            NodeClient nodeClient,
             EventRecorder events,
-            Function<RedisNodeSet, RedisNodeSetStatus> begunStatus) {
+            Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatus) {
         this.client = client;
-        this.nodes = nodes;
+        this.nodeClient = nodeClient;
         this.events = events;
-        this.begunStatus = begunStatus;
+        this.inProgressStatus = inProgressStatus;
     }
 
     /**
      * Whether the set's status shows that the bootstrap is complete. Sidecars get the node addresses only after that.
      */
-    public static boolean isAdmitted(RedisNodeSet set) {
-        return Progress.recorded(set).filter(Progress::isOver).isPresent();
+    public static boolean isBootstrapped(RedisNodeSet set) {
+        return Progress.fromStatus(set).filter(Progress::isComplete).isPresent();
     }
 
     /**
      * Bootstraps the node set once all its nodes are reachable, unless that has already happened. Returns the resulting
      * progress.
      */
-    public Progress admit(
-            RedisNodeSet cached, NodeClient.Credentials credentials, PendingPods pending, ApplyErrors errors) {
-        Optional<Progress> known = Progress.recorded(cached);
-        if (known.filter(Progress::isOver).isPresent()) {
+    public Progress bootstrapIfNeeded(
+            RedisNodeSet cached, NodeClient.Credentials credentials, PendingPodDiagnosis pending, ApplyErrors errors) {
+        Optional<Progress> known = Progress.fromStatus(cached);
+        if (known.filter(Progress::isComplete).isPresent()) {
             return known.orElseThrow();
         }
         // Check that all nodes are reachable first, because a failure can be retried only before the bootstrap begins.
         // For example, DNS may not resolve a new Service name yet.
-        Optional<Node> unreachable = known.filter(Progress::isBegun).isPresent()
+        Optional<Node> unreachable = known.filter(Progress::isInProgress).isPresent()
                 ? Optional.empty()
-                : nodes.inspect(cached, credentials).nodes().stream()
+                : nodeClient.inspect(cached, credentials).nodes().stream()
                         .filter(node -> node.state() == State.Unreachable)
                         .findFirst()
-                        .map(pending::explain);
+                        .map(pending::withPendingReason);
         if (unreachable.isPresent()) {
             return errors.isEmpty()
-                    ? Progress.starting("Redis node " + unreachable.get().name() + " cannot be reached yet: "
+                    ? Progress.waitingForNodes("Redis node " + unreachable.get().name() + " cannot be reached yet: "
                             + unreachable.get().reason())
-                    : Progress.refused(errors.joinedMessages());
+                    : Progress.objectRejected(errors.joinedMessages());
         }
-        return admitOnce(cached, credentials);
+        return bootstrapOnce(cached, credentials);
     }
 
     /**
      * Returns the progress of an external node set, which skips the bootstrap. Its nodes may have been used before, so
      * they vote only after a quarantine.
      */
-    public static Progress external(RedisNodeSet set) {
-        return Progress.recorded(set)
-                .filter(Progress::isOver)
-                .orElseGet(() -> Progress.leftToSidecars("external Redis nodes vote after their quarantine"));
+    public static Progress progressOfExternalSet(RedisNodeSet set) {
+        return Progress.fromStatus(set)
+                .filter(Progress::isComplete)
+                .orElseGet(() -> Progress.skipped("external Redis nodes vote after their quarantine"));
     }
 
-    private Progress admitOnce(RedisNodeSet cached, NodeClient.Credentials credentials) {
+    private Progress bootstrapOnce(RedisNodeSet cached, NodeClient.Credentials credentials) {
         // Read the set from the API server, because the cache may not show a recent status update yet.
         RedisNodeSet set = client.resource(cached).get();
         if (set == null
                 || !set.getMetadata().getUid().equals(cached.getMetadata().getUid())) {
-            return Progress.starting("the node set was deleted");
+            return Progress.waitingForNodes("the node set was deleted");
         }
-        Optional<Progress> record = Progress.recorded(set);
-        if (record.filter(Progress::isOver).isPresent()) {
+        Optional<Progress> record = Progress.fromStatus(set);
+        if (record.filter(Progress::isComplete).isPresent()) {
             return record.orElseThrow();
         }
-        if (record.filter(Progress::isBegun).isPresent()) {
-            return Progress.leftToSidecars(
+        if (record.filter(Progress::isInProgress).isPresent()) {
+            return Progress.skipped(
                     "the operator restarted during the bootstrap; each Redis node votes after its quarantine");
         }
-        recordBeginning(set);
-        Optional<String> failure = nodes.admitFresh(set, credentials);
+        recordInProgress(set);
+        Optional<String> failure = nodeClient.admitFresh(set, credentials);
         failure.ifPresentOrElse(
                 reason -> events.warning(
                         set, "BootstrapLeftToSidecars", "", reason + "; each Redis node votes after its quarantine"),
                 () -> events.normal(set, "Bootstrapped", "", "all Redis nodes are new and vote"));
-        return failure.map(Progress::leftToSidecars).orElseGet(Progress::fresh);
+        return failure.map(Progress::skipped).orElseGet(Progress::succeeded);
     }
 
     /**
      * Records in the status that the bootstrap has begun, with optimistic locking. If several processes try this, the
      * API server accepts only one. The others fail and read the set again.
      */
-    private void recordBeginning(RedisNodeSet read) {
-        StatusPatch.writeIfUnchanged(client, read, begunStatus.apply(read));
+    private void recordInProgress(RedisNodeSet read) {
+        StatusPatch.writeIfUnchanged(client, read, inProgressStatus.apply(read));
     }
 
     /**
      * The progress of a node set's bootstrap. It is stored only in the status conditions, from which the operator reads
      * it back.
      *
-     * @param isOver whether the bootstrap is complete or was skipped, so that sidecars may get the node addresses
+     * @param isComplete whether the bootstrap is complete or was skipped, so that sidecars may get the node addresses
      */
-    public record Progress(boolean isOver, String reason, String message) {
+    public record Progress(boolean isComplete, String reason, String message) {
 
-        public static final String CONDITION = "Bootstrapped";
+        public static final String CONDITION_TYPE = "Bootstrapped";
         /**
          * The name of the {@code Bootstrapped} condition in format 0. It is still written, because an operator of that
          * version reads it after a rollback.
          */
-        public static final String FORMER_CONDITION = "Admitted";
+        public static final String LEGACY_CONDITION_TYPE = "Admitted";
 
-        private static final String STARTING = "NodesStarting";
-        private static final String REFUSED = "ObjectRefused";
-        private static final String BOOTSTRAPPING = "Bootstrapping";
-        private static final String LEFT_TO_SIDECARS = "LeftToSidecars";
+        private static final String REASON_NODES_STARTING = "NodesStarting";
+        private static final String REASON_OBJECT_REFUSED = "ObjectRefused";
+        private static final String REASON_BOOTSTRAPPING = "Bootstrapping";
+        private static final String REASON_LEFT_TO_SIDECARS = "LeftToSidecars";
 
-        static Progress starting(String message) {
-            return new Progress(false, STARTING, message);
+        static Progress waitingForNodes(String message) {
+            return new Progress(false, REASON_NODES_STARTING, message);
         }
 
-        public static Progress refused(String message) {
-            return new Progress(false, REFUSED, message);
+        public static Progress objectRejected(String message) {
+            return new Progress(false, REASON_OBJECT_REFUSED, message);
         }
 
         /**
          * Returns the in-progress state, which is recorded before the first node votes. From then on, no other process
          * may treat the nodes as new.
          */
-        public static Progress begun() {
-            return new Progress(false, BOOTSTRAPPING, "all Redis nodes are ready and will vote soon");
+        public static Progress inProgress() {
+            return new Progress(false, REASON_BOOTSTRAPPING, "all Redis nodes are ready and will vote soon");
         }
 
-        public static Progress fresh() {
+        public static Progress succeeded() {
             return new Progress(true, "Fresh", "all Redis nodes were new");
         }
 
         /**
          * Returns the final state of a bootstrap that was skipped or failed. Each node then votes after its quarantine.
          */
-        static Progress leftToSidecars(String message) {
-            return new Progress(true, LEFT_TO_SIDECARS, message);
+        static Progress skipped(String message) {
+            return new Progress(true, REASON_LEFT_TO_SIDECARS, message);
         }
 
         /**
@@ -179,36 +179,36 @@ public final class NodeBootstrap {
          * Otherwise sidecars may have used them, and a second bootstrap would forget their leases. An unknown reason,
          * written by another operator version, therefore counts as a bootstrap in progress.
          */
-        public static Optional<Progress> recorded(RedisNodeSet set) {
+        public static Optional<Progress> fromStatus(RedisNodeSet set) {
             if (set.getStatus() == null) {
                 return Optional.empty();
             }
-            List<Progress> records = Stream.of(CONDITION, FORMER_CONDITION)
+            List<Progress> records = Stream.of(CONDITION_TYPE, LEGACY_CONDITION_TYPE)
                     .flatMap(type -> Conditions.find(set.getStatus().conditions(), type).stream())
-                    .map(Progress::read)
+                    .map(Progress::fromCondition)
                     .toList();
             // After a rollback, only one of the two conditions is up to date, so use the one with the most progress.
-            return Stream.<Predicate<Progress>>of(Progress::isOver, Progress::isBegun, _ -> true)
+            return Stream.<Predicate<Progress>>of(Progress::isComplete, Progress::isInProgress, _ -> true)
                     .flatMap(stage -> records.stream().filter(stage))
                     .findFirst()
-                    .or(() -> Optional.of(leftToSidecars(
+                    .or(() -> Optional.of(skipped(
                             "there is no record of the first start; each Redis node votes after its quarantine")));
         }
 
-        private static Progress read(Condition condition) {
-            boolean isOver = condition.getStatus().equals("True");
-            return isOver || Set.of(STARTING, REFUSED).contains(condition.getReason())
-                    ? new Progress(isOver, condition.getReason(), condition.getMessage())
-                    : begun();
+        private static Progress fromCondition(Condition condition) {
+            boolean isComplete = condition.getStatus().equals("True");
+            return isComplete || Set.of(REASON_NODES_STARTING, REASON_OBJECT_REFUSED).contains(condition.getReason())
+                    ? new Progress(isComplete, condition.getReason(), condition.getMessage())
+                    : inProgress();
         }
 
-        public boolean isBegun() {
-            return reason.equals(BOOTSTRAPPING);
+        public boolean isInProgress() {
+            return reason.equals(REASON_BOOTSTRAPPING);
         }
 
-        /** Returns the reason to write in the legacy condition {@link #FORMER_CONDITION}. */
-        public String formerReason() {
-            return isBegun() ? "Admitting" : reason;
+        /** Returns the reason to write in the legacy condition {@link #LEGACY_CONDITION_TYPE}. */
+        public String legacyReason() {
+            return isInProgress() ? "Admitting" : reason;
         }
     }
 }

@@ -28,11 +28,11 @@ public final class NodeCertificates {
      * @param isCopy whether the set's Secrets were copied from another set, whose CA must not be reused
      * @param trusted the distinct CA bundles that sidecars may currently have, the most reliable first
      */
-    public static Tls current(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
+    public static Tls ensureCurrent(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
         Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
         Optional<Tls> stored =
-                secret.filter(it -> !isCopy && NodeObjects.isOf(set, it)).map(Tls::read);
+                secret.filter(it -> !isCopy && NodeDependentResources.ownsSecret(set, it)).map(Tls::read);
         Map<String, String> texts = CertificateRenewal.renewIfDue(
                         Purpose.NODES,
                         stored.map(Tls::texts).orElse(Map.of()),
@@ -47,7 +47,7 @@ public final class NodeCertificates {
                 stored.filter(_ -> isTrusted)
                         .map(Tls::trustedSince)
                         // Sidecars do not use the nodes before the bootstrap, so no propagation delay is needed.
-                        .orElse(NodeBootstrap.isAdmitted(set) ? now : Instant.EPOCH));
+                        .orElse(NodeBootstrap.isBootstrapped(set) ? now : Instant.EPOCH));
         Secret wanted = tls.secret(names);
         wanted.addOwnerReference(set);
         store.write(secret, wanted);
@@ -60,7 +60,7 @@ public final class NodeCertificates {
      *
      * @param propagation how long kubelets may take to deliver a changed Secret to pods
      */
-    public static Optional<Instant> heldUntil(NodeFiles files, Duration propagation, Instant now) {
+    public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration propagation, Instant now) {
         return files.tls().map(tls -> tls.trustedSince().plus(propagation)).filter(now::isBefore);
     }
 }

@@ -37,9 +37,9 @@ import java.util.stream.Stream;
 public final class NodeReplacement implements NodeSpread.Evictor {
 
     /** The pod label that identifies the StatefulSet revision from which the pod was created. */
-    private static final String REVISION = "controller-revision-hash";
+    private static final String REVISION_LABEL = "controller-revision-hash";
 
-    private static final int GONE = 404;
+    private static final int HTTP_NOT_FOUND = 404;
 
     private final KubernetesClient client;
     private final EventRecorder events;
@@ -57,32 +57,32 @@ public final class NodeReplacement implements NodeSpread.Evictor {
     /**
      * Evicts the next Redis pod with an outdated template, if that is safe now.
      *
-     * @param before the set's StatefulSets, read before the nodes were inspected
-     * @param heldUntil no pod is replaced before this time, because sidecars may not trust its new certificate yet
-     * @param lookAgain inspects the nodes again, because a pod that responded earlier may have been deleted since
+     * @param statefulSets the set's StatefulSets, read before the nodes were inspected
+     * @param blockedUntil no pod is replaced before this time, because sidecars may not trust its new certificate yet
+     * @param reinspect inspects the nodes again, because a pod that responded earlier may have been deleted since
      * @param errors collects a rejected eviction, for example if two disruption budgets select the pod
      */
-    public ReplacementPlan advance(
+    public ReplacementPlan replaceNextIfSafe(
             RedisNodeSet set,
-            List<StatefulSet> before,
-            List<Node> seen,
-            Optional<Instant> heldUntil,
-            Supplier<List<Node>> lookAgain,
+            List<StatefulSet> statefulSets,
+            List<Node> nodeStates,
+            Optional<Instant> blockedUntil,
+            Supplier<List<Node>> reinspect,
             ApplyErrors errors) {
         int size = set.getSpec().nodes();
-        ReplacementPlan plan = ReplacementPlan.of(size, before, seen);
-        if (heldUntil.isPresent()) {
-            return plan.heldUntil("all sidecars have the new secrets of the Redis nodes, at " + heldUntil.get());
+        ReplacementPlan plan = ReplacementPlan.of(size, statefulSets, nodeStates);
+        if (blockedUntil.isPresent()) {
+            return plan.postponedUntil("all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
         }
-        plan.next()
-                .filter(node -> !isUnderWay(before)
-                        && ReplacementPlan.of(size, before, lookAgain.get())
-                                .next()
+        plan.nextToReplace()
+                .filter(node -> !isUnderWay(statefulSets)
+                        && ReplacementPlan.of(size, statefulSets, reinspect.get())
+                                .nextToReplace()
                                 .equals(Optional.of(node)))
-                .flatMap(name -> before.stream()
+                .flatMap(name -> statefulSets.stream()
                         .filter(node -> node.getMetadata().getName().equals(name))
                         .findAny())
-                .ifPresent(node -> errors.applyOptional("Eviction", () -> replace(set, node)));
+                .ifPresent(node -> errors.applyOptional("Eviction", () -> evictIfOutdated(set, node)));
         return plan;
     }
 
@@ -105,27 +105,27 @@ public final class NodeReplacement implements NodeSpread.Evictor {
      * Sets each Redis pod's readiness gate to whether the node votes, because the PodDisruptionBudget counts Ready
      * pods. Unreachable nodes are left unchanged, because they may be unreachable only from the operator.
      *
-     * @param before the set's StatefulSets, read before the nodes were inspected
+     * @param statefulSets the set's StatefulSets, read before the nodes were inspected
      */
-    public void showVotes(List<StatefulSet> before, List<Node> seen) {
-        for (StatefulSet set : before) {
+    public void syncReadinessGates(List<StatefulSet> statefulSets, List<Node> nodeStates) {
+        for (StatefulSet set : statefulSets) {
             String name = set.getMetadata().getName();
-            if (seen.isEmpty()
+            if (nodeStates.isEmpty()
                     && isReady(set)
-                    && ReplacementPlan.Member.of(set, ReplacementPlan.Vote.NONE).isOutdated()) {
+                    && ReplacementPlan.NodeUpdateState.of(set, ReplacementPlan.VoteState.NOT_VOTING).isOutdated()) {
                 // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
                 // passwords. Mark it as not voting, or its replacement would wait for the other nodes to vote.
-                showVote(set, false);
+                setReadinessGate(set, false);
             }
-            State needless = isReady(set) ? State.Voting : State.Quarantined;
-            seen.stream()
+            State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
+            nodeStates.stream()
                     .filter(node ->
-                            node.name().equals(name) && node.state() != needless && node.state() != State.Unreachable)
-                    .forEach(node -> showVote(set, node.state() == State.Voting));
+                            node.name().equals(name) && node.state() != stateMatchingReadiness && node.state() != State.Unreachable)
+                    .forEach(node -> setReadinessGate(set, node.state() == State.Voting));
         }
     }
 
-    private void showVote(StatefulSet node, boolean votes) {
+    private void setReadinessGate(StatefulSet node, boolean votes) {
         var condition = object("type", "holdfast.dev/votes", "status", votes ? "True" : "False");
         try {
             pod(node.getMetadata())
@@ -134,7 +134,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                             PatchContext.of(PatchType.STRATEGIC_MERGE),
                             Json.serialize(object("status", object("conditions", List.of(condition)))));
         } catch (KubernetesClientException e) {
-            if (e.getCode() != GONE) {
+            if (e.getCode() != HTTP_NOT_FOUND) {
                 throw e;
             }
         }
@@ -147,14 +147,14 @@ public final class NodeReplacement implements NodeSpread.Evictor {
     }
 
     /** Evicts a node's pod if its template is outdated. The caller must have checked that this is safe. */
-    public void replace(RedisNodeSet set, StatefulSet node) {
+    public void evictIfOutdated(RedisNodeSet set, StatefulSet node) {
         Pod pod = pod(node.getMetadata()).get();
         if (pod == null || pod.getMetadata().getDeletionTimestamp() != null) {
             return; // The pod is already deleted or terminating.
         }
         if (Objects.equals(
                 node.getStatus().getUpdateRevision(),
-                pod.getMetadata().getLabels().get(REVISION))) {
+                pod.getMetadata().getLabels().get(REVISION_LABEL))) {
             return; // The pod is up to date, and the cached StatefulSet is stale.
         }
         if (evict(pod)) {
@@ -180,12 +180,12 @@ public final class NodeReplacement implements NodeSpread.Evictor {
      * cannot tell whether nodes vote, it replaces one and waits until that node votes. An operator that is cut off from
      * all nodes therefore takes down at most one.
      *
-     * @param size the number of nodes
-     * @param upToDate the number of nodes that run the current template
-     * @param next the StatefulSet whose pod is replaced next
-     * @param waitsUntil what must happen before the next replacement
+     * @param nodeCount the number of nodes
+     * @param upToDateCount the number of nodes that run the current template
+     * @param nextToReplace the StatefulSet whose pod is replaced next
+     * @param waitingFor what must happen before the next replacement
      */
-    public record ReplacementPlan(int size, int upToDate, Optional<String> next, Optional<String> waitsUntil) {
+    public record ReplacementPlan(int nodeCount, int upToDateCount, Optional<String> nextToReplace, Optional<String> waitingFor) {
 
         /** Computes the plan from the StatefulSets and the inspected node states. */
         static ReplacementPlan of(int size, List<StatefulSet> sets, List<Node> seen) {
@@ -193,7 +193,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
             return of(
                     size,
                     sets.stream()
-                            .map(node -> Member.of(
+                            .map(node -> NodeUpdateState.of(
                                     node,
                                     vote(
                                             node,
@@ -202,11 +202,11 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                             .toList());
         }
 
-        private static Vote vote(StatefulSet node, State state) {
+        private static VoteState vote(StatefulSet node, State state) {
             return switch (state) {
-                case Voting -> Vote.HAS;
-                case Quarantined -> Vote.NONE;
-                case Unreachable -> isReady(node) ? Vote.UNKNOWN : Vote.NONE;
+                case Voting -> VoteState.VOTING;
+                case Quarantined -> VoteState.NOT_VOTING;
+                case Unreachable -> isReady(node) ? VoteState.UNKNOWN : VoteState.NOT_VOTING;
             };
         }
 
@@ -217,84 +217,84 @@ public final class NodeReplacement implements NodeSpread.Evictor {
          * @param members the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
          *     pod that is replaced in between still counts as the old one
          */
-        static ReplacementPlan of(int size, List<Member> members) {
+        static ReplacementPlan of(int size, List<NodeUpdateState> members) {
             if (members.size() < size) {
                 return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
-            int upToDate = (int) members.stream().filter(Member::isUpToDate).count();
-            Optional<String> without = named(members, member -> member.isOutdated() && member.vote() == Vote.NONE);
-            Optional<String> absent = named(members, member -> !member.isOutdated() && member.vote() != Vote.HAS);
-            Optional<String> unknown = named(members, member -> member.isOutdated() && member.vote() == Vote.UNKNOWN);
-            Optional<String> with = named(members, Member::isOutdated);
-            Optional<String> next = without.or(() -> absent.isPresent() ? Optional.empty() : unknown.or(() -> with));
+            int upToDateCount = (int) members.stream().filter(NodeUpdateState::isUpToDate).count();
+            Optional<String> outdatedNonVoting = firstMatchingName(members, nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.NOT_VOTING);
+            Optional<String> awaitedNode = firstMatchingName(members, nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.vote() != VoteState.VOTING);
+            Optional<String> unknown = firstMatchingName(members, nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.UNKNOWN);
+            Optional<String> anyOutdated = firstMatchingName(members, NodeUpdateState::isOutdated);
+            Optional<String> nextToReplace = outdatedNonVoting.or(() -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));
             return new ReplacementPlan(
                     members.size(),
-                    upToDate,
-                    next,
-                    next.isPresent() ? Optional.empty() : absent.map(node -> node + " votes again"));
+                    upToDateCount,
+                    nextToReplace,
+                    nextToReplace.isPresent() ? Optional.empty() : awaitedNode.map(node -> node + " votes again"));
         }
 
-        private static Optional<String> named(List<Member> members, Predicate<Member> predicate) {
-            return members.stream().filter(predicate).findFirst().map(Member::node);
+        private static Optional<String> firstMatchingName(List<NodeUpdateState> members, Predicate<NodeUpdateState> predicate) {
+            return members.stream().filter(predicate).findFirst().map(NodeUpdateState::node);
         }
 
         /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
-        ReplacementPlan heldUntil(String what) {
-            return next.isEmpty() ? this : new ReplacementPlan(size, upToDate, Optional.empty(), Optional.of(what));
+        ReplacementPlan postponedUntil(String what) {
+            return nextToReplace.isEmpty() ? this : new ReplacementPlan(nodeCount, upToDateCount, Optional.empty(), Optional.of(what));
         }
 
-        public boolean isOver() {
-            return upToDate == size;
+        public boolean isComplete() {
+            return upToDateCount == nodeCount;
         }
 
         public String message() {
-            String progress = upToDate + " of " + size + " Redis nodes run the current template";
-            return isOver()
+            String progress = upToDateCount + " of " + nodeCount + " Redis nodes run the current template";
+            return isComplete()
                     ? progress
                     : progress
-                            + next.map(node -> "; " + node + " is being replaced")
-                                    .or(() -> waitsUntil.map(what -> "; waits until " + what))
+                            + nextToReplace.map(node -> "; " + node + " is being replaced")
+                                    .or(() -> waitingFor.map(what -> "; waits until " + what))
                                     .orElse("");
         }
 
         /** Whether a Redis node votes, as far as the operator can tell. */
-        public enum Vote {
-            HAS,
+        public enum VoteState {
+            VOTING,
             /**
              * The pod is Ready, but the operator cannot reach it. It may be voting, so it is replaced as carefully as a
              * voting node.
              */
             UNKNOWN,
-            NONE
+            NOT_VOTING
         }
 
         /**
          * The update state of one Redis node, taken from its StatefulSet's status.
          *
          * @param node the name of the StatefulSet
-         * @param pods the number of pods that the StatefulSet controller last reported
-         * @param updated how many of those pods have the current template
-         * @param seen whether the controller has observed the StatefulSet's current generation
+         * @param replicas the number of pods that the StatefulSet controller last reported
+         * @param updatedReplicas how many of those pods have the current template
+         * @param isGenerationObserved whether the controller has observed the StatefulSet's current generation
          */
-        public record Member(String node, Vote vote, int pods, int updated, boolean seen) {
+        public record NodeUpdateState(String node, VoteState vote, int replicas, int updatedReplicas, boolean isGenerationObserved) {
 
-            public static Member of(StatefulSet set, Vote vote) {
+            public static NodeUpdateState of(StatefulSet set, VoteState voteState) {
                 StatefulSetStatus status = Objects.requireNonNullElseGet(set.getStatus(), StatefulSetStatus::new);
                 Long observed = status.getObservedGeneration();
-                return new Member(
+                return new NodeUpdateState(
                         set.getMetadata().getName(),
-                        vote,
+                        voteState,
                         Objects.requireNonNullElse(status.getReplicas(), 0),
                         Objects.requireNonNullElse(status.getUpdatedReplicas(), 0),
                         observed != null && observed >= set.getMetadata().getGeneration());
             }
 
             public boolean isOutdated() {
-                return seen && pods > updated;
+                return isGenerationObserved && replicas > updatedReplicas;
             }
 
             public boolean isUpToDate() {
-                return seen && pods > 0 && pods == updated;
+                return isGenerationObserved && replicas > 0 && replicas == updatedReplicas;
             }
         }
     }

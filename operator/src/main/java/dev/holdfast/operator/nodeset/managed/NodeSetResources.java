@@ -58,23 +58,23 @@ public final class NodeSetResources {
      * The pod template annotation that holds a hash of the node's configuration files. Redis reads them only at
      * startup, so a change to them must change the template.
      */
-    static final String LOADED = "holdfast.dev/configuration";
+    static final String CONFIG_HASH_ANNOTATION = "holdfast.dev/configuration";
 
-    private static final Map<String, String> REQUESTS = Map.of("cpu", "50m", "memory", "64Mi");
+    private static final Map<String, String> DEFAULT_RESOURCE_REQUESTS = Map.of("cpu", "50m", "memory", "64Mi");
     /**
      * The readiness probe period with TLS. It is longer than without TLS, because Redis logs every connection that
      * closes without a handshake.
      */
-    private static final int TLS_PROBE_PERIOD = 10;
+    private static final int TLS_PROBE_PERIOD_SECONDS = 10;
 
     // These templates are shared. Copy them before making changes.
-    private static final StatefulSet NODE =
+    private static final StatefulSet STATEFUL_SET_TEMPLATE =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-node.yaml"), StatefulSet.class);
-    private static final Service SERVICE =
+    private static final Service SERVICE_TEMPLATE =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-service.yaml"), Service.class);
-    private static final PodDisruptionBudget BUDGET =
+    private static final PodDisruptionBudget DISRUPTION_BUDGET_TEMPLATE =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-budget.yaml"), PodDisruptionBudget.class);
-    private static final NetworkPolicy NETWORK =
+    private static final NetworkPolicy NETWORK_POLICY_TEMPLATE =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-network.yaml"), NetworkPolicy.class);
 
     /**
@@ -88,14 +88,14 @@ public final class NodeSetResources {
 
     private final RedisNodeSetSpec spec;
     private final NodeSetNames names;
-    private final Loaded files;
+    private final StartupFiles files;
 
     /**
      * Describes the files that Redis nodes load at startup, apart from the ACL file.
      *
      * @param fingerprint changes whenever the nodes must restart to load the files
      */
-    public record Loaded(String fingerprint, boolean hasFunctions, boolean hasCertificate) {}
+    public record StartupFiles(String fingerprint, boolean hasFunctions, boolean hasCertificate) {}
 
     /**
      * Creates a builder for a node set whose nodes load {@code files} at startup.
@@ -106,13 +106,13 @@ public final class NodeSetResources {
         this(
                 set.getSpec(),
                 NodeSetNames.of(set),
-                new Loaded(
+                new StartupFiles(
                         files.fingerprint(),
                         !files.functions().isEmpty(),
                         files.tls().isPresent()));
     }
 
-    public NodeSetResources(RedisNodeSetSpec spec, NodeSetNames names, Loaded files) {
+    public NodeSetResources(RedisNodeSetSpec spec, NodeSetNames names, StartupFiles files) {
         this.spec = spec;
         this.names = names;
         this.files = files;
@@ -137,10 +137,10 @@ public final class NodeSetResources {
         return services;
     }
 
-    public Service service(int slot) {
-        Map<String, String> labels = Labels.ofNode(names.setName(), slot);
-        Service service = new ServiceBuilder(SERVICE)
-                .withMetadata(metadata(names.nodeName(slot), labels))
+    public Service service(int nodeIndex) {
+        Map<String, String> labels = Labels.ofNode(names.setName(), nodeIndex);
+        Service service = new ServiceBuilder(SERVICE_TEMPLATE)
+                .withMetadata(metadata(names.nodeName(nodeIndex), labels))
                 .build();
         service.getSpec().setSelector(labels);
         return service;
@@ -149,25 +149,25 @@ public final class NodeSetResources {
     /**
      * Builds one StatefulSet for each Redis node.
      *
-     * @param assignsUsers whether the cluster assigns user and group IDs to pods and rejects fixed ones, as OpenShift
+     * @param platformAssignsUserIds whether the cluster assigns user and group IDs to pods and rejects fixed ones, as OpenShift
      *     does
-     * @param present the existing StatefulSets
+     * @param existing the existing StatefulSets
      * @param spread returns the scheduling rule for a node name
      */
     public List<StatefulSet> statefulSets(
-            boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
+            boolean platformAssignsUserIds, Collection<StatefulSet> existing, Function<String, SpreadRule> spread) {
         return IntStream.range(0, spec.nodes())
-                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.nodeName(slot))))
+                .mapToObj(nodeIndex -> statefulSet(nodeIndex, platformAssignsUserIds, existing, spread.apply(names.nodeName(nodeIndex))))
                 .toList();
     }
 
     /** Builds the set's PodDisruptionBudget, or returns an empty list if the spec disables it. */
-    public List<PodDisruptionBudget> budgets() {
+    public List<PodDisruptionBudget> disruptionBudgets() {
         if (!spec.wantsDisruptionBudget()) {
             return List.of();
         }
         Map<String, String> labels = Labels.ofNodeSet(names.setName());
-        PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(BUDGET)
+        PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(DISRUPTION_BUDGET_TEMPLATE)
                 .withMetadata(metadata(names.setWideObjectName(), labels))
                 .build();
         budget.getSpec().setSelector(selector(labels));
@@ -178,18 +178,18 @@ public final class NodeSetResources {
      * Builds the NetworkPolicy that lets sidecars and the operator reach the Redis nodes.
      *
      * @param operatorNamespace where the operator runs
-     * @param isForAll whether injected pods of all namespaces may reach them
+     * @param allowsAllNamespaces whether injected pods of all namespaces may reach them
      * @param operatorCidrs the source addresses of an operator that uses the host network, which most network plugins
      *     cannot match by label
      */
-    public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll, List<String> operatorCidrs) {
+    public NetworkPolicy networkPolicy(String operatorNamespace, boolean allowsAllNamespaces, List<String> operatorCidrs) {
         Map<String, String> labels = Labels.ofNodeSet(names.setName());
-        NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK)
+        NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK_POLICY_TEMPLATE)
                 .withMetadata(metadata(names.setWideObjectName(), labels))
                 .build();
         policy.getSpec().setPodSelector(selector(labels));
         List<NetworkPolicyPeer> peers = policy.getSpec().getIngress().getFirst().getFrom();
-        if (isForAll) {
+        if (allowsAllNamespaces) {
             peers.getFirst().setNamespaceSelector(new LabelSelector());
         }
         peers.getLast().setNamespaceSelector(selector(Map.of("kubernetes.io/metadata.name", operatorNamespace)));
@@ -197,14 +197,14 @@ public final class NodeSetResources {
         return policy;
     }
 
-    public StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
-        Map<String, String> labels = Labels.ofNode(names.setName(), slot);
-        StatefulSet node = new StatefulSetBuilder(NODE)
-                .withMetadata(metadata(names.nodeName(slot), labels))
+    public StatefulSet statefulSet(int nodeIndex, boolean platformAssignsUserIds, Collection<StatefulSet> existing, SpreadRule spread) {
+        Map<String, String> labels = Labels.ofNode(names.setName(), nodeIndex);
+        StatefulSet node = new StatefulSetBuilder(STATEFUL_SET_TEMPLATE)
+                .withMetadata(metadata(names.nodeName(nodeIndex), labels))
                 .build();
         // Admission policies often require the same labels on a workload as on its pods.
         spec.podLabels().forEach(node.getMetadata().getLabels()::putIfAbsent);
-        node.getSpec().setServiceName(names.nodeName(slot));
+        node.getSpec().setServiceName(names.nodeName(nodeIndex));
         node.getSpec().setSelector(selector(labels));
         node.getSpec()
                 .getTemplate()
@@ -212,10 +212,10 @@ public final class NodeSetResources {
                         .addToLabels(spec.podLabels())
                         .addToLabels(labels)
                         .addToAnnotations(spec.podAnnotations())
-                        .addToAnnotations(LOADED, NodeUser.hash(RedisConfiguration.text(spec) + files.fingerprint()))
+                        .addToAnnotations(CONFIG_HASH_ANNOTATION, NodeUser.hash(RedisConfiguration.text(spec) + files.fingerprint()))
                         .build());
         PodSpec pod = node.getSpec().getTemplate().getSpec();
-        if (assignsUsers) {
+        if (platformAssignsUserIds) {
             PodSecurityContext context = pod.getSecurityContext();
             context.setRunAsUser(null);
             context.setRunAsGroup(null);
@@ -224,16 +224,16 @@ public final class NodeSetResources {
         pod.setImagePullSecrets(spec.imagePullSecrets().stream()
                 .map(secret -> new LocalObjectReference(secret.name()))
                 .toList());
-        pod.getVolumes().getFirst().getProjected().setSources(files());
-        schedule(pod);
+        pod.getVolumes().getFirst().getProjected().setSources(projectFiles());
+        configureScheduling(pod);
         spread.applyTo(pod, names.setName(), spec.nodes());
-        run(pod.getContainers().getFirst());
-        store(node, spec.storage(), present);
-        NodePlatform.applyTo(node, present);
+        configureContainer(pod.getContainers().getFirst());
+        configureStorage(node, spec.storage(), existing);
+        PodPlatformSettings.applyTo(node, existing);
         return node;
     }
 
-    private void schedule(PodSpec pod) {
+    private void configureScheduling(PodSpec pod) {
         Scheduling scheduling = spec.scheduling();
         pod.setPriorityClassName(scheduling.priorityClassName());
         pod.setNodeSelector(scheduling.nodeSelector());
@@ -250,7 +250,7 @@ public final class NodeSetResources {
 
     /** Returns the command of the Redis container. */
     static List<String> command(boolean hasStorage) {
-        List<String> command = new ArrayList<>(NODE.getSpec()
+        List<String> command = new ArrayList<>(STATEFUL_SET_TEMPLATE.getSpec()
                 .getTemplate()
                 .getSpec()
                 .getContainers()
@@ -262,20 +262,20 @@ public final class NodeSetResources {
         return command;
     }
 
-    private void run(Container redis) {
+    private void configureContainer(Container redis) {
         redis.setImage(spec.image());
         redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
         resources.setRequests(
-                RedisConfiguration.quantities(REQUESTS, spec.resources().requests()));
+                RedisConfiguration.quantities(DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
         resources.setLimits(RedisConfiguration.limits(spec));
         redis.setResources(resources);
         if (spec.tls() == Tls.On) {
-            redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD);
+            redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD_SECONDS);
         }
     }
 
-    private static void store(StatefulSet node, @Nullable Storage storage, Collection<StatefulSet> present) {
+    private static void configureStorage(StatefulSet node, @Nullable Storage storage, Collection<StatefulSet> existing) {
         StatefulSetSpec set = node.getSpec();
         if (storage == null) {
             set.setVolumeClaimTemplates(List.of());
@@ -287,7 +287,7 @@ public final class NodeSetResources {
                 set.getVolumeClaimTemplates().getFirst().getSpec();
         claim.setStorageClassName(storage.storageClassName());
         claim.setResources(new VolumeResourceRequirementsBuilder()
-                .addToRequests("storage", size(node, storage, present))
+                .addToRequests("storage", volumeSize(node, storage, existing))
                 .build());
     }
 
@@ -295,8 +295,8 @@ public final class NodeSetResources {
      * Returns the volume size, preferring the value in the existing StatefulSet, since it never changes. The API server
      * may normalize it, such as 1024Mi to 1Gi, which would otherwise look like a change.
      */
-    private static Quantity size(StatefulSet node, Storage storage, Collection<StatefulSet> present) {
-        return present.stream()
+    private static Quantity volumeSize(StatefulSet node, Storage storage, Collection<StatefulSet> existing) {
+        return existing.stream()
                 .filter(known ->
                         known.getMetadata().getName().equals(node.getMetadata().getName()))
                 .flatMap(known -> known.getSpec().getVolumeClaimTemplates().stream())
@@ -309,19 +309,19 @@ public final class NodeSetResources {
      * Returns the projected volume sources that Redis pods mount. They exclude the operator's password and the CA's
      * private key.
      */
-    private List<VolumeProjection> files() {
+    private List<VolumeProjection> projectFiles() {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
                 !files.hasFunctions()
-                        ? files(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS)
-                        : files(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
+                        ? projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS)
+                        : projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
         if (files.hasCertificate()) {
-            sources.add(files(names.tlsSecretName(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
+            sources.add(projectFiles(names.tlsSecretName(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
         }
         return sources;
     }
 
-    private static VolumeProjection files(String secret, String... files) {
+    private static VolumeProjection projectFiles(String secret, String... files) {
         return new VolumeProjectionBuilder()
                 .withNewSecret()
                 .withName(secret)

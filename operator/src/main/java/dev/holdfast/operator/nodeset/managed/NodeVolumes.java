@@ -62,7 +62,7 @@ public record NodeVolumes(KubernetesClient client) {
                         Labels.MANAGED_BY_VALUE.equals(claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
                 .filter(claim -> !claim.isMarkedForDeletion())
                 .filter(claim ->
-                        !NodeBootstrap.isAdmitted(set) || created(claim).isBefore(created(set)));
+                        !NodeBootstrap.isBootstrapped(set) || created(claim).isBefore(created(set)));
         if (restored.isPresent()) {
             throw new IllegalArgumentException(
                     "the PersistentVolumeClaim " + restored.get().getMetadata().getName()

@@ -74,7 +74,7 @@ class NodeTemplateTest {
             present = build(set, _ -> SpreadRule.valueOf(before));
             set.setStatus(new RedisNodeSetStatus(
                     new Conditions(List.of(), 1, Clock.systemUTC())
-                            .set(Progress.CONDITION, true, "Fresh", "")
+                            .set(Progress.CONDITION_TYPE, true, "Fresh", "")
                             .list(),
                     List.of(),
                     0,
@@ -84,7 +84,7 @@ class NodeTemplateTest {
 
         assertThat(SpreadRule.choose(
                         set,
-                        NodeBootstrap.isAdmitted(set),
+                        NodeBootstrap.isBootstrapped(set),
                         "holdfast-data-0",
                         present,
                         Placements.of(machines),
@@ -130,13 +130,13 @@ class NodeTemplateTest {
         // The password of the recorded set is unknown, and is part of this hash.
         released.getAnnotations()
                 .put(
-                        NodeSetResources.LOADED,
+                        NodeSetResources.CONFIG_HASH_ANNOTATION,
                         node("{}", List.of())
                                 .getSpec()
                                 .getTemplate()
                                 .getMetadata()
                                 .getAnnotations()
-                                .get(NodeSetResources.LOADED));
+                                .get(NodeSetResources.CONFIG_HASH_ANNOTATION));
         assertThat(now).isEqualTo(released);
     }
 
@@ -184,8 +184,8 @@ class NodeTemplateTest {
         before.getMetadata()
                 .getAnnotations()
                 .put(
-                        NodeSetResources.LOADED,
-                        plain.getMetadata().getAnnotations().get(NodeSetResources.LOADED));
+                        NodeSetResources.CONFIG_HASH_ANNOTATION,
+                        plain.getMetadata().getAnnotations().get(NodeSetResources.CONFIG_HASH_ANNOTATION));
 
         StatefulSet now = node(spec, List.of(released));
 

@@ -3,8 +3,8 @@ package dev.holdfast.operator.nodeset.managed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
-import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.Member;
-import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.Vote;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.NodeUpdateState;
+import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.VoteState;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -16,16 +16,16 @@ class ReplacementPlanTest {
 
     /** Two characters a node. Vote: V yes, - no, ~ unknown. Template: o old, n new, ? not observed yet, 0 no pod. */
     private static ReplacementPlan of(String nodes) {
-        List<Member> members = new ArrayList<>();
+        List<NodeUpdateState> members = new ArrayList<>();
         for (String node : Arrays.asList(nodes.split(" "))) {
             int pods = node.charAt(1) == '0' ? 0 : 1;
             int updated = node.charAt(1) == 'n' ? 1 : 0;
-            Vote vote = switch (node.charAt(0)) {
-                case 'V' -> Vote.HAS;
-                case '~' -> Vote.UNKNOWN;
-                default -> Vote.NONE;
+            VoteState voteState = switch (node.charAt(0)) {
+                case 'V' -> VoteState.VOTING;
+                case '~' -> VoteState.UNKNOWN;
+                default -> VoteState.NOT_VOTING;
             };
-            members.add(new Member("node-" + members.size(), vote, pods, updated, node.charAt(1) != '?'));
+            members.add(new NodeUpdateState("node-" + members.size(), voteState, pods, updated, node.charAt(1) != '?'));
         }
         return ReplacementPlan.of(members.size(), members);
     }
@@ -54,17 +54,17 @@ class ReplacementPlanTest {
     })
     void atMostOneVoteIsMissing(String nodes, String next, String waitsFor) {
         ReplacementPlan plan = of(nodes);
-        assertThat(plan.next().orElse("none")).isEqualTo(next);
-        assertThat(plan.waitsUntil().orElse("none"))
+        assertThat(plan.nextToReplace().orElse("none")).isEqualTo(next);
+        assertThat(plan.waitingFor().orElse("none"))
                 .isEqualTo(waitsFor.equals("none") ? waitsFor : waitsFor + " votes again");
     }
 
     @Test
     void whileANodeHasNoStatefulSetNoneIsReplaced() {
-        List<Member> two =
-                List.of(new Member("node-0", Vote.HAS, 1, 0, true), new Member("node-1", Vote.HAS, 1, 0, true));
-        assertThat(ReplacementPlan.of(3, two).next()).isEmpty();
-        assertThat(ReplacementPlan.of(3, two).isOver()).isFalse();
+        List<NodeUpdateState> two =
+                List.of(new NodeUpdateState("node-0", VoteState.VOTING, 1, 0, true), new NodeUpdateState("node-1", VoteState.VOTING, 1, 0, true));
+        assertThat(ReplacementPlan.of(3, two).nextToReplace()).isEmpty();
+        assertThat(ReplacementPlan.of(3, two).isComplete()).isFalse();
     }
 
     @Test
@@ -74,7 +74,7 @@ class ReplacementPlanTest {
                 .isEqualTo("1 of 3 Redis nodes run the current template; node-1 is being replaced");
         assertThat(of("-n Vo Vo").message())
                 .isEqualTo("1 of 3 Redis nodes run the current template; waits until node-0 votes again");
-        assertThat(of("Vn Vn Vn").isOver()).isTrue();
-        assertThat(of("Vn Vn -0").isOver()).isFalse();
+        assertThat(of("Vn Vn Vn").isComplete()).isTrue();
+        assertThat(of("Vn Vn -0").isComplete()).isFalse();
     }
 }

@@ -15,7 +15,7 @@ import java.util.Optional;
  * Finds out why a Redis node's StatefulSet has no pod. A rejection by a quota or an admission policy shows only in the
  * StatefulSet's Events. Thread-safe.
  */
-public record RefusedPods(KubernetesClient client) {
+public record PodCreationFailures(KubernetesClient client) {
 
     /**
      * Adds to {@code errors} the latest {@code FailedCreate} message of the first StatefulSet without a pod. Calls the
@@ -27,9 +27,9 @@ public record RefusedPods(KubernetesClient client) {
                 .applyOptional(
                         "Event",
                         () -> nodes.stream()
-                                .filter(RefusedPods::lacksPod)
+                                .filter(PodCreationFailures::lacksPod)
                                 .findFirst()
-                                .flatMap(this::lastRefusal)
+                                .flatMap(this::lastFailedCreateMessage)
                                 .ifPresent(message -> errors.addRefusal("Pod", message)));
     }
 
@@ -38,7 +38,7 @@ public record RefusedPods(KubernetesClient client) {
                 && Objects.requireNonNullElse(node.getStatus().getReplicas(), 0) == 0;
     }
 
-    private Optional<String> lastRefusal(StatefulSet node) {
+    private Optional<String> lastFailedCreateMessage(StatefulSet node) {
         return client
                 .v1()
                 .events()

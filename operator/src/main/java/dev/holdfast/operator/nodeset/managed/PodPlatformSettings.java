@@ -18,30 +18,30 @@ import java.util.Map;
  * <p>Changing the template restarts the pod. A node that an older operator created therefore gets these settings only
  * together with another change.
  */
-final class NodePlatform {
+final class PodPlatformSettings {
 
-    private static final String AMBIENT = "istio.io/dataplane-mode";
+    private static final String ISTIO_DATAPLANE_MODE_LABEL = "istio.io/dataplane-mode";
 
-    private static final Map<String, String> LABELS = Map.of(AMBIENT, "none", "sidecar.istio.io/inject", "false");
-    private static final Map<String, String> ANNOTATIONS = Map.of("linkerd.io/inject", "disabled");
-    private static final Map<String, String> MACHINES = Map.of("kubernetes.io/os", "linux");
+    private static final Map<String, String> MESH_OPT_OUT_LABELS = Map.of(ISTIO_DATAPLANE_MODE_LABEL, "none", "sidecar.istio.io/inject", "false");
+    private static final Map<String, String> MESH_OPT_OUT_ANNOTATIONS = Map.of("linkerd.io/inject", "disabled");
+    private static final Map<String, String> LINUX_NODE_SELECTOR = Map.of("kubernetes.io/os", "linux");
 
-    private NodePlatform() {}
+    private PodPlatformSettings() {}
 
     /**
      * Adds the settings to a node's StatefulSet, unless they would be the only reason to restart its pod.
      *
-     * @param present the existing StatefulSets of the set's nodes
+     * @param existing the existing StatefulSets of the set's nodes
      */
-    static void applyTo(StatefulSet node, Collection<StatefulSet> present) {
-        if (present.stream().anyMatch(known -> staysWithout(known, node))) {
+    static void applyTo(StatefulSet node, Collection<StatefulSet> existing) {
+        if (existing.stream().anyMatch(known -> isUnchangedLegacyNode(known, node))) {
             return;
         }
         PodTemplateSpec template = node.getSpec().getTemplate();
-        template.getMetadata().setLabels(join(LABELS, template.getMetadata().getLabels()));
+        template.getMetadata().setLabels(mergeWithDefaults(MESH_OPT_OUT_LABELS, template.getMetadata().getLabels()));
         template.getMetadata()
-                .setAnnotations(join(ANNOTATIONS, template.getMetadata().getAnnotations()));
-        template.getSpec().setNodeSelector(join(MACHINES, template.getSpec().getNodeSelector()));
+                .setAnnotations(mergeWithDefaults(MESH_OPT_OUT_ANNOTATIONS, template.getMetadata().getAnnotations()));
+        template.getSpec().setNodeSelector(mergeWithDefaults(LINUX_NODE_SELECTOR, template.getSpec().getNodeSelector()));
     }
 
     /**
@@ -49,29 +49,29 @@ final class NodePlatform {
      * restart. A cached object that is marked as incomplete cannot be compared, because any part of its template may be
      * missing.
      */
-    private static boolean staysWithout(StatefulSet known, StatefulSet wanted) {
+    private static boolean isUnchangedLegacyNode(StatefulSet known, StatefulSet wanted) {
         return known.getMetadata().getName().equals(wanted.getMetadata().getName())
                 && !TrimAnnotations.isTruncated(known)
-                && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(AMBIENT)
-                && essentials(known).equals(essentials(wanted));
+                && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(ISTIO_DATAPLANE_MODE_LABEL)
+                && restartRelevantFields(known).equals(restartRelevantFields(wanted));
     }
 
     /**
      * Returns the pod template fields that are compared to detect a restart. The API server stores these fields
      * unchanged.
      */
-    private static List<Object> essentials(StatefulSet node) {
+    private static List<Object> restartRelevantFields(StatefulSet node) {
         PodTemplateSpec template = node.getSpec().getTemplate();
         Container redis = template.getSpec().getContainers().getFirst();
         return Arrays.asList(
-                template.getMetadata().getAnnotations().get(NodeSetResources.LOADED),
+                template.getMetadata().getAnnotations().get(NodeSetResources.CONFIG_HASH_ANNOTATION),
                 redis.getImage(),
                 redis.getCommand(),
                 template.getSpec().getNodeSelector(),
                 SpreadRule.of(node));
     }
 
-    private static Map<String, String> join(Map<String, String> defaults, Map<String, String> own) {
+    private static Map<String, String> mergeWithDefaults(Map<String, String> defaults, Map<String, String> own) {
         Map<String, String> all = new HashMap<>(defaults);
         all.putAll(own);
         return all;

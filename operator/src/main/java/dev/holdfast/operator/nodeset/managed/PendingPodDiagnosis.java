@@ -17,13 +17,13 @@ import java.util.stream.Stream;
  *
  * @param pods the Redis pods of one node set
  */
-public record PendingPods(Collection<Pod> pods) {
+public record PendingPodDiagnosis(Collection<Pod> pods) {
 
     /**
      * Returns the node's status, with the reason replaced by the pod's if the node is unreachable and its pod is
      * Pending.
      */
-    public Node explain(Node node) {
+    public Node withPendingReason(Node node) {
         return pods.stream()
                 .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
                 .findAny()

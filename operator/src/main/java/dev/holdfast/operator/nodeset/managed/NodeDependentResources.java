@@ -19,33 +19,33 @@ import java.util.Objects;
  * The dependent resources through which the operator applies the Services, StatefulSets, PodDisruptionBudgets and
  * NetworkPolicies of Redis nodes. One instance serves all node sets. Thread-safe.
  */
-public final class NodeObjects {
+public final class NodeDependentResources {
 
     /** The API group whose presence identifies OpenShift. Discovering it needs no special permission. */
-    private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
+    private static final String OPENSHIFT_SECURITY_API_GROUP = "security.openshift.io";
 
     public final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
     public final ManagedResources<StatefulSet, RedisNodeSet> statefulSets;
-    public final ManagedResources<PodDisruptionBudget, RedisNodeSet> budgets =
-            new ManagedResources<>(PodDisruptionBudget.class, NodeObjects::isBudgetOf);
+    public final ManagedResources<PodDisruptionBudget, RedisNodeSet> disruptionBudgets =
+            new ManagedResources<>(PodDisruptionBudget.class, NodeDependentResources::isBudgetOf);
     public final ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies =
             new ManagedResources<>(NetworkPolicy.class);
 
     /** Whether the cluster assigns user and group IDs to pods and rejects fixed ones, as OpenShift does. */
-    public final boolean assignsUsers;
+    public final boolean platformAssignsUserIds;
 
-    public NodeObjects(KubernetesClient client) {
+    public NodeDependentResources(KubernetesClient client) {
         this.statefulSets =
                 new ManagedResources<>(StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkNotRestored);
-        this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
+        this.platformAssignsUserIds = client.hasApiGroup(OPENSHIFT_SECURITY_API_GROUP, true);
     }
 
     /**
      * Whether a Secret belongs to this node set. A Secret without an owner counts only if the set is already
      * bootstrapped. Otherwise it was restored from a backup together with the set.
      */
-    public static boolean isOf(RedisNodeSet set, Secret secret) {
-        return secret.hasOwnerReferenceFor(set) || (Orphans.isOrphan(secret) && NodeBootstrap.isAdmitted(set));
+    public static boolean ownsSecret(RedisNodeSet set, Secret secret) {
+        return secret.hasOwnerReferenceFor(set) || (Orphans.isOrphan(secret) && NodeBootstrap.isBootstrapped(set));
     }
 
     /** Returns the cached StatefulSets of a set's Redis nodes, sorted by name. */
