@@ -66,7 +66,7 @@ final class NodeSetEventSources {
                         // React only if the pod's Kubernetes node changes. Readiness changes arrive through the
                         // StatefulSet.
                         .withOnUpdateFilter(
-                                (updated, before) -> !Placement.machineOf(updated).equals(Placement.machineOf(before)))
+                                (updated, before) -> !Placement.kubernetesNodeOf(updated).equals(Placement.kubernetesNodeOf(before)))
                         .build(),
                 context);
     }

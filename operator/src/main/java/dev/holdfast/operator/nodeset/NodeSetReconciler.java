@@ -19,7 +19,7 @@ import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
-import dev.holdfast.operator.nodeset.placement.NodeSpread;
+import dev.holdfast.operator.nodeset.placement.NodeSpreader;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
@@ -86,7 +86,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private record CachedCredentials(String version, NodeClient.Credentials credentials) {}
 
     private final ResourceCounter<RedisNodeSet> colocatedMajoritySets =
-            new ResourceCounter<>(SpreadCondition::showsMajorityOnOneMachine);
+            new ResourceCounter<>(SpreadCondition::reportsColocatedMajority);
     private final ResourceCounter<RedisNodeSet> capacityExhaustedSets = new ResourceCounter<>(CapacityCondition::isExhaustedIn);
 
     /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
@@ -123,7 +123,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 objects,
                 new NodeBootstrap(client, nodes, events, this::bootstrapInProgressStatus),
                 replacement,
-                new NodeSpread(client, replacement, events, wallClock),
+                new NodeSpreader(client, replacement, events, wallClock),
                 new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement, events),
                 sharedSets,
                 new StandbyQuarantineWatch(nodes),

@@ -24,8 +24,8 @@ import dev.holdfast.operator.nodeset.managed.NodeSetResources;
 import dev.holdfast.operator.nodeset.managed.NodeVolumes;
 import dev.holdfast.operator.nodeset.managed.PendingPodDiagnosis;
 import dev.holdfast.operator.nodeset.managed.PodCreationFailures;
-import dev.holdfast.operator.nodeset.placement.NodeSpread;
-import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
+import dev.holdfast.operator.nodeset.placement.NodeSpreader;
+import dev.holdfast.operator.nodeset.placement.NodeSpreader.PlacementAnalysis;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
@@ -87,7 +87,7 @@ final class NodeSetReconciliation {
             NodeDependentResources dependentResources,
             NodeBootstrap bootstrap,
             NodeReplacement replacement,
-            NodeSpread spreader,
+            NodeSpreader spreader,
             LocalNodes localNodes,
             SharedSets sharedSets,
             StandbyQuarantineWatch standbyWatch,
@@ -127,7 +127,7 @@ final class NodeSetReconciliation {
                     set, Progress.fromStatus(set).orElseGet(() -> Progress.objectRejected(describeApplyErrors())), List.of());
         }
         NodeFiles files = updated.get();
-        Survey placement = analyzePlacement();
+        PlacementAnalysis placement = analyzePlacement();
         applyObjects(files, placement);
         List<StatefulSet> statefulSets = NodeDependentResources.statefulSetsOf(set, context);
         new PodCreationFailures(dependencies.client).addTo(errors, statefulSets);
@@ -180,15 +180,15 @@ final class NodeSetReconciliation {
     }
 
     /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
-    private Survey analyzePlacement() {
+    private PlacementAnalysis analyzePlacement() {
         List<StatefulSet> present = NodeDependentResources.statefulSetsOf(set, context);
         boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
                 == set.getSpec().nodes();
-        return dependencies.spreader.survey(
+        return dependencies.spreader.analyzePlacement(
                 set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isBootstrapped(set), areReady);
     }
 
-    private void applyObjects(NodeFiles files, Survey placement) {
+    private void applyObjects(NodeFiles files, PlacementAnalysis placement) {
         NodeDependentResources objects = dependencies.dependentResources;
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(
@@ -202,7 +202,7 @@ final class NodeSetReconciliation {
                 "StatefulSet",
                 () -> objects.statefulSets.apply(
                         set,
-                        wanted.statefulSets(objects.platformAssignsUserIds, placement.present(), placement::ruleOf),
+                        wanted.statefulSets(objects.platformAssignsUserIds, placement.statefulSets(), placement::spreadRuleFor),
                         context));
     }
 
@@ -301,8 +301,8 @@ final class NodeSetReconciliation {
      * because a rejected eviction would still count as a move.
      */
     private Optional<SpreadCondition> spreadPods(
-            Survey placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
-        return dependencies.spreader.advance(
+            PlacementAnalysis placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
+        return dependencies.spreader.moveNextIfSafe(
                 placement,
                 statefulSets,
                 () -> isUpToDate
@@ -339,7 +339,7 @@ final class NodeSetReconciliation {
 
     private Duration pollInterval(NodeSetStatusBuilder status) {
         if (status.isHealthy() && tenants.hasNoPendingRemovals()) {
-            return status.spread.filter(SpreadCondition::awaitsMachine).isPresent()
+            return status.spread.filter(SpreadCondition::needsAnotherKubernetesNode).isPresent()
                     ? COLOCATED_POLL_INTERVAL
                     : HEALTHY_POLL_INTERVAL;
         }

@@ -10,7 +10,7 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Evictions;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.placement.NodeSpread;
+import dev.holdfast.operator.nodeset.placement.NodeSpreader;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * Performs the rolling update of a set's Redis pods after their template has changed. It uses the Eviction API, so the
  * PodDisruptionBudget applies.
  */
-public final class NodeReplacement implements NodeSpread.Evictor {
+public final class NodeReplacement implements NodeSpreader.Evictor {
 
     /** The pod label that identifies the StatefulSet revision from which the pod was created. */
     private static final String REVISION_LABEL = "controller-revision-hash";
@@ -75,7 +75,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
             return plan.postponedUntil("all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
         }
         plan.nextToReplace()
-                .filter(node -> !isUnderWay(statefulSets)
+                .filter(node -> !hasTerminatingPod(statefulSets)
                         && ReplacementPlan.of(size, statefulSets, reinspect.get())
                                 .nextToReplace()
                                 .equals(Optional.of(node)))
@@ -90,7 +90,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
      * Whether any of these nodes has a terminating pod. Such a pod may still respond, but is about to lose its vote.
      */
     @Override
-    public boolean isUnderWay(List<StatefulSet> nodes) {
+    public boolean hasTerminatingPod(List<StatefulSet> nodes) {
         return nodes.stream()
                 .flatMap(node -> Stream.ofNullable(pod(node.getMetadata()).get()))
                 .anyMatch(pod -> pod.getMetadata().getDeletionTimestamp() != null);

@@ -14,72 +14,72 @@ import java.util.stream.IntStream;
 /**
  * Maps the Redis nodes of a set to the Kubernetes nodes that they run on.
  *
- * @param nodes the names of all Redis nodes, in order
- * @param machineOf the Kubernetes node of each Redis node; omits those whose pod is missing, unscheduled or terminating
+ * @param redisNodes the names of all Redis nodes, in order
+ * @param kubernetesNodeOf the Kubernetes node of each Redis node; omits those whose pod is missing, unscheduled or terminating
  */
-public record Placement(List<String> nodes, Map<String, String> machineOf) {
+public record Placement(List<String> redisNodes, Map<String, String> kubernetesNodeOf) {
 
     static Placement of(RedisNodeSet set, Collection<Pod> pods) {
-        List<String> nodes = IntStream.range(0, set.getSpec().nodes())
+        List<String> redisNodes = IntStream.range(0, set.getSpec().nodes())
                 .mapToObj(NodeSetNames.of(set)::nodeName)
                 .toList();
-        Map<String, String> machineOf = new HashMap<>();
-        for (String node : nodes) {
+        Map<String, String> kubernetesNodeOf = new HashMap<>();
+        for (String node : redisNodes) {
             pods.stream()
                     .filter(pod -> pod.getMetadata().getName().equals(NodeSetNames.podName(node)))
-                    .flatMap(pod -> machineOf(pod).stream())
-                    .forEach(machine -> machineOf.put(node, machine));
+                    .flatMap(pod -> kubernetesNodeOf(pod).stream())
+                    .forEach(kubernetesNode -> kubernetesNodeOf.put(node, kubernetesNode));
         }
-        return new Placement(nodes, Map.copyOf(machineOf));
+        return new Placement(redisNodes, Map.copyOf(kubernetesNodeOf));
     }
 
     /** Returns the name of the pod's Kubernetes node, or empty if the pod is unscheduled or terminating. */
-    public static Optional<String> machineOf(Pod pod) {
+    public static Optional<String> kubernetesNodeOf(Pod pod) {
         return Optional.ofNullable(pod.getSpec().getNodeName())
                 .filter(_ -> pod.getMetadata().getDeletionTimestamp() == null);
     }
 
     /** Returns the Redis nodes that run on a Kubernetes node, in order. */
-    List<String> on(String machine) {
-        return nodes.stream()
-                .filter(node -> machine.equals(machineOf.get(node)))
+    List<String> redisNodesOn(String kubernetesNode) {
+        return redisNodes.stream()
+                .filter(node -> kubernetesNode.equals(kubernetesNodeOf.get(node)))
                 .toList();
     }
 
     /** Returns the Kubernetes nodes that run more than one Redis node, those with the most first. */
-    List<String> shared() {
-        return machineOf.values().stream()
+    List<String> sharedKubernetesNodes() {
+        return kubernetesNodeOf.values().stream()
                 .distinct()
-                .filter(machine -> on(machine).size() > 1)
-                .sorted(Comparator.<String>comparingInt(machine -> -on(machine).size())
+                .filter(kubernetesNode -> redisNodesOn(kubernetesNode).size() > 1)
+                .sorted(Comparator.<String>comparingInt(kubernetesNode -> -redisNodesOn(kubernetesNode).size())
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
     }
 
-    List<String> unscheduled() {
-        return nodes.stream().filter(node -> !machineOf.containsKey(node)).toList();
+    List<String> unscheduledRedisNodes() {
+        return redisNodes.stream().filter(node -> !kubernetesNodeOf.containsKey(node)).toList();
     }
 
     /** Whether each Redis node runs on its own Kubernetes node. */
     boolean isSpread() {
-        return shared().isEmpty() && unscheduled().isEmpty();
+        return sharedKubernetesNodes().isEmpty() && unscheduledRedisNodes().isEmpty();
     }
 
     /**
      * Whether several Redis nodes that form a majority share one Kubernetes node, whose failure would lose the quorum.
      */
-    boolean hasMajorityOnOneMachine() {
-        return shared().stream().anyMatch(machine -> on(machine).size() > nodes.size() / 2);
+    boolean hasMajorityOnOneKubernetesNode() {
+        return sharedKubernetesNodes().stream().anyMatch(kubernetesNode -> redisNodesOn(kubernetesNode).size() > redisNodes.size() / 2);
     }
 
     /**
      * Returns the Redis nodes that would share a Kubernetes node with fewer others if they moved to the given one.
      * Those on the most crowded Kubernetes node come first.
      */
-    List<String> betterOffOn(String machine) {
-        return shared().stream()
-                .map(this::on)
-                .filter(neighbours -> neighbours.size() > on(machine).size() + 1)
+    List<String> candidatesToMoveTo(String kubernetesNode) {
+        return sharedKubernetesNodes().stream()
+                .map(this::redisNodesOn)
+                .filter(neighbours -> neighbours.size() > redisNodesOn(kubernetesNode).size() + 1)
                 .flatMap(neighbours -> neighbours.reversed().stream())
                 .toList();
     }

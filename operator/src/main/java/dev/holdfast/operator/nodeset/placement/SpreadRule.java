@@ -38,30 +38,30 @@ public enum SpreadRule {
      */
     APART_REQUIRED;
 
-    private static final String HARD = "DoNotSchedule";
-    private static final int HIGHEST_WEIGHT = 100;
+    private static final String DO_NOT_SCHEDULE = "DoNotSchedule";
+    private static final int MAX_AFFINITY_WEIGHT = 100;
 
     /**
      * Chooses the rule for a Redis node's pod template.
      *
-     * @param present the existing StatefulSets of the set's nodes
+     * @param existing the existing StatefulSets of the set's nodes
      * @param isToMove whether this Redis node is the next to move to another Kubernetes node
      */
     public static SpreadRule choose(
             RedisNodeSet set,
-            boolean isAdmitted,
+            boolean isBootstrapped,
             String node,
-            Collection<StatefulSet> present,
+            Collection<StatefulSet> existing,
             Placement placement,
             boolean isToMove) {
         boolean isRequired = set.getSpec().scheduling().spread() == Spread.Required;
         if (set.getSpec().nodes() == 1) {
             return isRequired ? SKEW_REQUIRED : SKEW_PREFERRED;
         }
-        if (isRequired && mayRequire(isAdmitted, present, placement)) {
+        if (isRequired && canRequireSeparation(isBootstrapped, existing, placement)) {
             return APART_REQUIRED;
         }
-        Optional<SpreadRule> current = present.stream()
+        Optional<SpreadRule> current = existing.stream()
                 .filter(known -> known.getMetadata().getName().equals(node))
                 .map(SpreadRule::of)
                 .findAny();
@@ -75,17 +75,17 @@ public enum SpreadRule {
      * the hard rule each one that restarts would stay Pending until the quorum is lost. A set in use therefore gets the
      * rule only once it is fully spread, and then keeps it.
      */
-    private static boolean mayRequire(boolean isAdmitted, Collection<StatefulSet> present, Placement placement) {
-        return present.stream().anyMatch(node -> of(node) == APART_REQUIRED)
+    private static boolean canRequireSeparation(boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
+        return existing.stream().anyMatch(node -> of(node) == APART_REQUIRED)
                 || placement.isSpread()
-                || (!isAdmitted && placement.shared().isEmpty());
+                || (!isBootstrapped && placement.sharedKubernetesNodes().isEmpty());
     }
 
     /** Returns the rule that a StatefulSet's pod template currently has. */
     public static SpreadRule of(StatefulSet node) {
         PodSpec pod = node.getSpec().getTemplate().getSpec();
         Optional<TopologySpreadConstraint> hard = pod.getTopologySpreadConstraints().stream()
-                .filter(spread -> spread.getWhenUnsatisfiable().equals(HARD))
+                .filter(spread -> spread.getWhenUnsatisfiable().equals(DO_NOT_SCHEDULE))
                 .findFirst();
         if (hard.isPresent()) {
             return hard.get().getMinDomains() == null ? SKEW_REQUIRED : APART_REQUIRED;
@@ -96,7 +96,7 @@ public enum SpreadRule {
     }
 
     /** Whether this rule makes the scheduler look for a different Kubernetes node after an eviction. */
-    boolean keepsApart() {
+    boolean separatesPods() {
         return this == APART_PREFERRED || this == APART_REQUIRED;
     }
 
@@ -104,26 +104,26 @@ public enum SpreadRule {
     public void applyTo(PodSpec pod, String set, int nodes) {
         LabelSelector others = new LabelSelector(List.of(), Labels.ofNodeSet(set));
         pod.getTopologySpreadConstraints().forEach(spread -> spread.setLabelSelector(others));
-        TopologySpreadConstraint machines = pod.getTopologySpreadConstraints().getFirst();
+        TopologySpreadConstraint hostConstraint = pod.getTopologySpreadConstraints().getFirst();
         switch (this) {
             case SKEW_PREFERRED -> {}
-            case SKEW_REQUIRED -> machines.setWhenUnsatisfiable(HARD);
+            case SKEW_REQUIRED -> hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
             case APART_PREFERRED ->
                 pod.setAffinity(new AffinityBuilder()
                         .withNewPodAntiAffinity()
                         .withPreferredDuringSchedulingIgnoredDuringExecution(new WeightedPodAffinityTerm(
                                 new PodAffinityTermBuilder()
-                                        .withTopologyKey(machines.getTopologyKey())
+                                        .withTopologyKey(hostConstraint.getTopologyKey())
                                         .withLabelSelector(others)
                                         .build(),
-                                HIGHEST_WEIGHT))
+                                MAX_AFFINITY_WEIGHT))
                         .endPodAntiAffinity()
                         .build());
             case APART_REQUIRED -> {
-                machines.setWhenUnsatisfiable(HARD);
+                hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
                 // Skew is measured against the Kubernetes node with the fewest pods. If there are fewer than minDomains
                 // Kubernetes nodes, that minimum counts as 0, so none gets a second pod.
-                machines.setMinDomains(nodes);
+                hostConstraint.setMinDomains(nodes);
             }
         }
     }

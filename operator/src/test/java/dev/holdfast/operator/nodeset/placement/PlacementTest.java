@@ -16,13 +16,13 @@ class PlacementTest {
         "abc, d, ''",
     })
     void aNodeMovesOnlyToAMachineWithFewerNeighbours(String machines, String target, String slots) {
-        assertThat(String.join(" ", Placements.of(machines).betterOffOn(target)).replace("holdfast-data-", ""))
+        assertThat(String.join(" ", Placements.of(machines).candidatesToMoveTo(target)).replace("holdfast-data-", ""))
                 .isEqualTo(slots);
     }
 
     @ParameterizedTest
     @CsvSource({"abc, false", "aab, true", "a-a, true", "aabbc, false", "aaabc, true", "a, false"})
     void aMajorityIsMoreThanHalfOfAllNodes(String machines, boolean isOnOne) {
-        assertThat(Placements.of(machines).hasMajorityOnOneMachine()).isEqualTo(isOnOne);
+        assertThat(Placements.of(machines).hasMajorityOnOneKubernetesNode()).isEqualTo(isOnOne);
     }
 }

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * was, and each move costs a vote for a while, so moves use exponential backoff and are limited in number.
  *
  * @param count the number of moves since the placement was last stable
- * @param last when the last move began
+ * @param lastMoveAt when the last move began
  */
-record Moves(int count, Instant last) {
+record MoveHistory(int count, Instant lastMoveAt) {
 
     /**
      * The annotation that stores the move history on the set's first StatefulSet, so that it survives an operator
@@ -21,53 +21,53 @@ record Moves(int count, Instant last) {
      */
     static final String ANNOTATION = "holdfast.dev/moves";
 
-    static final Moves NONE = new Moves(0, Instant.EPOCH);
+    static final MoveHistory NONE = new MoveHistory(0, Instant.EPOCH);
 
-    private static final Duration FIRST_PAUSE = Duration.ofMinutes(2);
-    private static final int MOST_DOUBLINGS = 5;
-    private static final Duration REMEMBERED = Duration.ofHours(1);
+    private static final Duration INITIAL_BACKOFF = Duration.ofMinutes(2);
+    private static final int MAX_BACKOFF_DOUBLINGS = 5;
+    private static final Duration RETENTION_PERIOD = Duration.ofHours(1);
     /**
      * The move limit is the number of Redis nodes plus this value. Spreading n nodes takes at most n - 1 moves, so at
      * least three moves may fail.
      */
-    private static final int MORE_THAN_NODES = 2;
+    private static final int EXTRA_MOVES_ALLOWED = 2;
 
     /** Parses the annotation. A missing or unrecognized value is treated as no moves. */
-    static Moves parse(@Nullable String text) {
+    static MoveHistory parse(@Nullable String text) {
         String[] words = text == null ? new String[0] : text.split(" ", -1);
         try {
             return words.length < 2
                     ? NONE
-                    : new Moves(Math.max(0, Integer.parseInt(words[0])), Instant.parse(words[1]));
+                    : new MoveHistory(Math.max(0, Integer.parseInt(words[0])), Instant.parse(words[1]));
         } catch (NumberFormatException | DateTimeException _) {
             return NONE;
         }
     }
 
-    String text() {
-        return count + " " + last;
+    String toAnnotationValue() {
+        return count + " " + lastMoveAt;
     }
 
-    Moves andOneAt(Instant now) {
-        return new Moves(count + 1, now.truncatedTo(ChronoUnit.SECONDS));
+    MoveHistory withMoveAt(Instant now) {
+        return new MoveHistory(count + 1, now.truncatedTo(ChronoUnit.SECONDS));
     }
 
-    boolean areUsedUp(int nodes) {
-        return count >= nodes + MORE_THAN_NODES;
+    boolean isLimitReached(int nodes) {
+        return count >= nodes + EXTRA_MOVES_ALLOWED;
     }
 
     /** Returns the earliest time for the next move. */
-    Instant pauseEnds() {
+    Instant backoffEndsAt() {
         return count == 0
                 ? Instant.EPOCH
-                : last.plus(FIRST_PAUSE.multipliedBy(1L << Math.min(count - 1, MOST_DOUBLINGS)));
+                : lastMoveAt.plus(INITIAL_BACKOFF.multipliedBy(1L << Math.min(count - 1, MAX_BACKOFF_DOUBLINGS)));
     }
 
     /**
      * Whether the last move is old enough to reset the history of a set that needs no move. It is not reset at once,
      * because another controller may co-locate the pods again.
      */
-    boolean mayBeForgotten(Instant now) {
-        return count > 0 && !now.isBefore(last.plus(REMEMBERED));
+    boolean isExpired(Instant now) {
+        return count > 0 && !now.isBefore(lastMoveAt.plus(RETENTION_PERIOD));
     }
 }

@@ -21,38 +21,38 @@ import org.jspecify.annotations.Nullable;
  * Searches for a Kubernetes node to which a co-located Redis node could move. It lists nodes on demand instead of
  * caching them, because a cluster may have thousands and Redis nodes rarely share one.
  */
-final class Machines {
+final class MoveTargetFinder {
 
     private static final long PAGE_SIZE = 50;
     /**
      * Limits the cost of one search, because the search is repeated for as long as Redis nodes share a Kubernetes node.
      */
-    private static final int MOST_PAGES = 20;
+    private static final int MAX_PAGES = 20;
 
     private final KubernetesClient client;
 
-    Machines(KubernetesClient client) {
+    MoveTargetFinder(KubernetesClient client) {
         this.client = client;
     }
 
     /** The result of the search: whether a Redis node that shares its Kubernetes node can be moved. */
-    sealed interface Remedy {
+    sealed interface MoveDecision {
 
         /** The named Redis node can move to another Kubernetes node. */
-        record Move(String node) implements Remedy {}
+        record Move(String node) implements MoveDecision {}
 
         /**
          * The Kubernetes nodes or the volumes could not be read. {@code status} is the API server's HTTP status code.
          */
-        record Unknown(int status) implements Remedy {}
+        record LookupFailed(int status) implements MoveDecision {}
 
         /** The reasons why no Redis node is moved. */
-        enum Stay implements Remedy {
-            NOT_SHARED,
-            ONLY_MACHINE,
-            NOT_READY,
-            NO_MACHINE,
-            VOLUMES_BOUND
+        enum NoMove implements MoveDecision {
+            NOT_COLOCATED,
+            SINGLE_KUBERNETES_NODE,
+            PODS_NOT_READY,
+            NO_TARGET_KUBERNETES_NODE,
+            VOLUMES_CANNOT_MOVE
         }
     }
 
@@ -62,17 +62,17 @@ final class Machines {
      *
      * @param areReady whether all Redis pods are Ready
      */
-    Remedy find(RedisNodeSet set, Placement placement, boolean areReady) {
-        if (placement.shared().isEmpty()) {
-            return Remedy.Stay.NOT_SHARED;
+    MoveDecision decide(RedisNodeSet set, Placement placement, boolean areReady) {
+        if (placement.sharedKubernetesNodes().isEmpty()) {
+            return MoveDecision.NoMove.NOT_COLOCATED;
         }
         try {
-            if (hasOnlyOneMachine(placement)) {
-                return Remedy.Stay.ONLY_MACHINE;
+            if (hasSingleKubernetesNode(placement)) {
+                return MoveDecision.NoMove.SINGLE_KUBERNETES_NODE;
             }
-            return areReady && placement.unscheduled().isEmpty() ? search(set, placement) : Remedy.Stay.NOT_READY;
+            return areReady && placement.unscheduledRedisNodes().isEmpty() ? findMove(set, placement) : MoveDecision.NoMove.PODS_NOT_READY;
         } catch (KubernetesClientException e) {
-            return new Remedy.Unknown(e.getCode());
+            return new MoveDecision.LookupFailed(e.getCode());
         }
     }
 
@@ -80,79 +80,79 @@ final class Machines {
      * Whether the cluster has no Kubernetes node apart from the shared one and the control plane. Cordoned and failed
      * nodes count as existing, because the cluster is meant to have them.
      */
-    private boolean hasOnlyOneMachine(Placement placement) {
-        String used = placement.shared().getFirst();
-        return placement.machineOf().values().stream().allMatch(used::equals)
-                && first(Map.of(), machine -> !name(machine).equals(used) && !MachineFit.isReserved(machine))
+    private boolean hasSingleKubernetesNode(Placement placement) {
+        String used = placement.sharedKubernetesNodes().getFirst();
+        return placement.kubernetesNodeOf().values().stream().allMatch(used::equals)
+                && findKubernetesNode(Map.of(), kubernetesNode -> !name(kubernetesNode).equals(used) && !SchedulingPredicates.isControlPlane(kubernetesNode))
                         .isEmpty();
     }
 
-    private Remedy search(RedisNodeSet set, Placement placement) {
+    private MoveDecision findMove(RedisNodeSet set, Placement placement) {
         Scheduling scheduling = set.getSpec().scheduling();
-        Volumes volumes = new Volumes(set);
-        return first(
+        VolumeCache volumeCache = new VolumeCache(set);
+        return findKubernetesNode(
                         scheduling.nodeSelector(),
-                        machine -> MachineFit.takesPods(machine, scheduling.tolerations())
-                                && !movable(placement, volumes, machine).isEmpty())
-                .<Remedy>map(machine ->
-                        new Remedy.Move(movable(placement, volumes, machine).getFirst()))
-                .orElseGet(() -> volumes.wereRead() ? Remedy.Stay.VOLUMES_BOUND : Remedy.Stay.NO_MACHINE);
+                        kubernetesNode -> SchedulingPredicates.isSchedulable(kubernetesNode, scheduling.tolerations())
+                                && !movableRedisNodes(placement, volumeCache, kubernetesNode).isEmpty())
+                .<MoveDecision>map(kubernetesNode ->
+                        new MoveDecision.Move(movableRedisNodes(placement, volumeCache, kubernetesNode).getFirst()))
+                .orElseGet(() -> volumeCache.wasAnyVolumeRead() ? MoveDecision.NoMove.VOLUMES_CANNOT_MOVE : MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
     }
 
-    private static List<String> movable(Placement placement, Volumes volumes, Node machine) {
-        return placement.betterOffOn(name(machine)).stream()
-                .filter(node -> volumes.canFollow(node, machine))
+    private static List<String> movableRedisNodes(Placement placement, VolumeCache volumeCache, Node kubernetesNode) {
+        return placement.candidatesToMoveTo(name(kubernetesNode)).stream()
+                .filter(node -> volumeCache.canMoveTo(node, kubernetesNode))
                 .toList();
     }
 
-    private Optional<Node> first(Map<String, String> labels, Predicate<Node> isWanted) {
-        String next = null;
-        for (int pages = 0; pages < MOST_PAGES; pages++) {
-            NodeList page = page(labels, next);
+    private Optional<Node> findKubernetesNode(Map<String, String> labels, Predicate<Node> isWanted) {
+        String continueToken = null;
+        for (int pages = 0; pages < MAX_PAGES; pages++) {
+            NodeList page = listPage(labels, continueToken);
             Optional<Node> found = page.getItems().stream().filter(isWanted).findFirst();
-            next = page.getMetadata().getContinue();
-            if (found.isPresent() || next == null || next.isEmpty()) {
+            continueToken = page.getMetadata().getContinue();
+            if (found.isPresent() || continueToken == null || continueToken.isEmpty()) {
                 return found;
             }
         }
         return Optional.empty();
     }
 
-    private NodeList page(Map<String, String> labels, @Nullable String next) {
+    private NodeList listPage(Map<String, String> labels, @Nullable String continueToken) {
         return client.nodes()
                 .withLabels(labels)
                 .list(new ListOptionsBuilder()
                         .withLimit(PAGE_SIZE)
-                        .withContinue(next)
+                        .withContinue(continueToken)
                         .build());
     }
 
-    private static String name(Node machine) {
-        return machine.getMetadata().getName();
+    private static String name(Node kubernetesNode) {
+        return kubernetesNode.getMetadata().getName();
     }
 
     /**
      * Lazily reads and caches the PersistentVolumes of a set's Redis nodes. A volume is read only once a target
      * Kubernetes node has been found for its pod.
      */
-    private final class Volumes {
+    private final class VolumeCache {
 
         private final RedisNodeSet set;
-        private final Map<String, Optional<PersistentVolumeSpec>> byNode = new HashMap<>();
+        private final Map<String, Optional<PersistentVolumeSpec>> volumesByRedisNode = new HashMap<>();
 
-        Volumes(RedisNodeSet set) {
+        VolumeCache(RedisNodeSet set) {
             this.set = set;
         }
 
-        boolean canFollow(String node, Node machine) {
+        boolean canMoveTo(String node, Node kubernetesNode) {
             return set.getSpec().storage() == null
-                    || byNode.computeIfAbsent(node, this::read)
-                            .filter(volume -> !MachineFit.isLocal(volume) && MachineFit.reaches(machine, volume))
+                    || volumesByRedisNode.computeIfAbsent(node, this::read)
+                            .filter(volume -> !SchedulingPredicates.isLocal(volume) && SchedulingPredicates.canMount(kubernetesNode, volume))
                             .isPresent();
         }
 
-        boolean wereRead() {
-            return !byNode.isEmpty();
+        boolean wasAnyVolumeRead() {
+            return !volumesByRedisNode.isEmpty();
         }
 
         private Optional<PersistentVolumeSpec> read(String node) {

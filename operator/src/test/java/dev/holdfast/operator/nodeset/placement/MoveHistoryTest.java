@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.NullSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class MovesTest {
+class MoveHistoryTest {
 
     private static final Instant NOON = Instant.parse("2026-01-01T12:00:00Z");
 
@@ -19,9 +19,9 @@ class MovesTest {
     private static List<Long> minutesOfAllMoves(int nodes) {
         List<Long> minutes = new ArrayList<>();
         Instant now = NOON;
-        for (Moves moves = Moves.NONE; !moves.areUsedUp(nodes); now = moves.pauseEnds()) {
+        for (MoveHistory moveHistory = MoveHistory.NONE; !moveHistory.isLimitReached(nodes); now = moveHistory.backoffEndsAt()) {
             minutes.add(Duration.between(NOON, now).toMinutes());
-            moves = Moves.parse(moves.andOneAt(now).text());
+            moveHistory = MoveHistory.parse(moveHistory.withMoveAt(now).toAnnotationValue());
         }
         return minutes;
     }
@@ -34,17 +34,17 @@ class MovesTest {
 
     @Test
     void movesAreRememberedForAnHour() {
-        Moves one = Moves.NONE.andOneAt(NOON);
+        MoveHistory one = MoveHistory.NONE.withMoveAt(NOON);
 
-        assertThat(one.mayBeForgotten(NOON.plusSeconds(3599))).isFalse();
-        assertThat(one.mayBeForgotten(NOON.plusSeconds(3600))).isTrue();
-        assertThat(Moves.NONE.mayBeForgotten(NOON)).isFalse();
+        assertThat(one.isExpired(NOON.plusSeconds(3599))).isFalse();
+        assertThat(one.isExpired(NOON.plusSeconds(3600))).isTrue();
+        assertThat(MoveHistory.NONE.isExpired(NOON)).isFalse();
     }
 
     @ParameterizedTest
     @NullSource
     @ValueSource(strings = {"", "3", "many 2026-01-01T12:00:00Z", "3 noon"})
     void anotherTextCountsAsNoMove(String text) {
-        assertThat(Moves.parse(text)).isEqualTo(Moves.NONE);
+        assertThat(MoveHistory.parse(text)).isEqualTo(MoveHistory.NONE);
     }
 }

@@ -16,41 +16,41 @@ import org.jspecify.annotations.Nullable;
  * Predicts from a Kubernetes Node object whether the scheduler would place a Redis pod on it. Free CPU and memory are
  * not considered.
  */
-final class MachineFit {
+final class SchedulingPredicates {
 
-    private static final Set<String> CONTROL_PLANE =
+    private static final Set<String> CONTROL_PLANE_TAINTS =
             Set.of("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master");
 
-    private MachineFit() {}
+    private SchedulingPredicates() {}
 
     /**
      * Whether a Kubernetes node is Ready, is not cordoned, does not run Windows, and has only tolerated taints.
      * {@code PreferNoSchedule} taints count too, because the scheduler weighs them higher than the spread preference.
      */
-    static boolean takesPods(Node machine, List<Toleration> tolerations) {
-        return !Boolean.TRUE.equals(machine.getSpec().getUnschedulable())
-                && !"windows".equals(machine.getMetadata().getLabels().get("kubernetes.io/os"))
-                && machine.getStatus() != null
-                && machine.getStatus().getConditions().stream()
+    static boolean isSchedulable(Node kubernetesNode, List<Toleration> tolerations) {
+        return !Boolean.TRUE.equals(kubernetesNode.getSpec().getUnschedulable())
+                && !"windows".equals(kubernetesNode.getMetadata().getLabels().get("kubernetes.io/os"))
+                && kubernetesNode.getStatus() != null
+                && kubernetesNode.getStatus().getConditions().stream()
                         .anyMatch(condition -> condition.getType().equals("Ready")
                                 && condition.getStatus().equals("True"))
-                && machine.getSpec().getTaints().stream()
+                && kubernetesNode.getSpec().getTaints().stream()
                         .allMatch(taint -> tolerations.stream().anyMatch(toleration -> tolerates(toleration, taint)));
     }
 
     /** Whether a Kubernetes node has a control plane taint. */
-    static boolean isReserved(Node machine) {
-        return machine.getSpec().getTaints().stream().map(Taint::getKey).anyMatch(CONTROL_PLANE::contains);
+    static boolean isControlPlane(Node kubernetesNode) {
+        return kubernetesNode.getSpec().getTaints().stream().map(Taint::getKey).anyMatch(CONTROL_PLANE_TAINTS::contains);
     }
 
     private static boolean tolerates(Toleration toleration, Taint taint) {
-        return (text(toleration.effect()).isEmpty() || text(toleration.effect()).equals(taint.getEffect()))
-                && (text(toleration.key()).isEmpty() || text(toleration.key()).equals(taint.getKey()))
+        return (nullToEmpty(toleration.effect()).isEmpty() || nullToEmpty(toleration.effect()).equals(taint.getEffect()))
+                && (nullToEmpty(toleration.key()).isEmpty() || nullToEmpty(toleration.key()).equals(taint.getKey()))
                 && ("Exists".equals(toleration.operator())
-                        || text(toleration.value()).equals(text(taint.getValue())));
+                        || nullToEmpty(toleration.value()).equals(nullToEmpty(taint.getValue())));
     }
 
-    private static String text(@Nullable String text) {
+    private static String nullToEmpty(@Nullable String text) {
         return Objects.requireNonNullElse(text, "");
     }
 
@@ -63,25 +63,25 @@ final class MachineFit {
     }
 
     /** Whether a Kubernetes node satisfies the node affinity of a non-local volume, and so can mount it. */
-    static boolean reaches(Node machine, PersistentVolumeSpec volume) {
+    static boolean canMount(Node kubernetesNode, PersistentVolumeSpec volume) {
         return volume.getNodeAffinity() == null
                 || volume.getNodeAffinity().getRequired() == null
                 || volume.getNodeAffinity().getRequired().getNodeSelectorTerms().stream()
-                        .anyMatch(term -> matches(term, machine));
+                        .anyMatch(term -> matches(term, kubernetesNode));
     }
 
-    private static boolean matches(NodeSelectorTerm term, Node machine) {
-        Map<String, String> labels = machine.getMetadata().getLabels();
+    private static boolean matches(NodeSelectorTerm term, Node kubernetesNode) {
+        Map<String, String> labels = kubernetesNode.getMetadata().getLabels();
         // matchFields supports only the node's name. An empty term matches nothing.
         return !(term.getMatchExpressions().isEmpty() && term.getMatchFields().isEmpty())
-                && term.getMatchExpressions().stream().allMatch(asked -> matches(asked, labels.get(asked.getKey())))
+                && term.getMatchExpressions().stream().allMatch(requirement -> matches(requirement, labels.get(requirement.getKey())))
                 && term.getMatchFields().stream()
-                        .allMatch(asked -> matches(asked, machine.getMetadata().getName()));
+                        .allMatch(requirement -> matches(requirement, kubernetesNode.getMetadata().getName()));
     }
 
-    private static boolean matches(NodeSelectorRequirement asked, @Nullable String value) {
-        boolean isListed = value != null && asked.getValues().contains(value);
-        return switch (asked.getOperator()) {
+    private static boolean matches(NodeSelectorRequirement requirement, @Nullable String value) {
+        boolean isListed = value != null && requirement.getValues().contains(value);
+        return switch (requirement.getOperator()) {
             case "In" -> isListed;
             case "NotIn" -> !isListed;
             case "Exists" -> value != null;

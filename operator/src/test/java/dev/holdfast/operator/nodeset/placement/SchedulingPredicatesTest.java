@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class MachineFitTest {
+class SchedulingPredicatesTest {
 
     private static Node machine(String labels, String spec, String ready) {
         return Serialization.unmarshal("""
@@ -23,12 +23,12 @@ class MachineFitTest {
 
     @Test
     void onlyAReadyAndSchedulableMachineWithLinuxTakesPods() {
-        assertThat(MachineFit.takesPods(machine("", "", "True"), List.of())).isTrue();
+        assertThat(SchedulingPredicates.isSchedulable(machine("", "", "True"), List.of())).isTrue();
         assertThat(List.of(
                         machine("", "", "Unknown"),
                         machine("", "unschedulable: true", "True"),
                         machine("kubernetes.io/os: windows", "", "True")))
-                .noneMatch(machine -> MachineFit.takesPods(machine, List.of()));
+                .noneMatch(machine -> SchedulingPredicates.isSchedulable(machine, List.of()));
     }
 
     @ParameterizedTest
@@ -49,7 +49,7 @@ class MachineFitTest {
         Node tainted = machine("", "taints: [{key: dedicated, value: locks, effect: " + effect + "}]", "True");
         Scheduling scheduling = Serialization.unmarshal("tolerations: [" + toleration + "]", Scheduling.class);
 
-        assertThat(MachineFit.takesPods(tainted, scheduling.tolerations())).isEqualTo(takes);
+        assertThat(SchedulingPredicates.isSchedulable(tainted, scheduling.tolerations())).isEqualTo(takes);
     }
 
     @ParameterizedTest
@@ -70,7 +70,7 @@ class MachineFitTest {
         PersistentVolumeSpec volume = Serialization.unmarshal(
                 "nodeAffinity: {required: {nodeSelectorTerms: [" + terms + "]}}", PersistentVolumeSpec.class);
 
-        assertThat(MachineFit.reaches(machine("zone: east", "", "True"), volume))
+        assertThat(SchedulingPredicates.canMount(machine("zone: east", "", "True"), volume))
                 .isEqualTo(reaches);
     }
 }

@@ -7,7 +7,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.placement.Machines.Remedy;
+import dev.holdfast.operator.nodeset.placement.MoveTargetFinder.MoveDecision;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -27,23 +27,23 @@ import org.jspecify.annotations.Nullable;
  * they would otherwise stay together after a drain. The operator only evicts a pod, and the scheduler chooses where it
  * goes.
  */
-public final class NodeSpread {
+public final class NodeSpreader {
 
     /**
      * The HTTP status codes that mean that the cached object was deleted or modified. They are ignored, and the next
      * reconciliation retries.
      */
-    private static final Set<Integer> OUTDATED = Set.of(404, 409);
+    private static final Set<Integer> STALE_CACHE_STATUS_CODES = Set.of(404, 409);
 
     private final KubernetesClient client;
-    private final Machines machines;
+    private final MoveTargetFinder moveTargetFinder;
     private final Evictor evictor;
     private final EventRecorder events;
     private final Clock wallClock;
 
-    public NodeSpread(KubernetesClient client, Evictor evictor, EventRecorder events, Clock wallClock) {
+    public NodeSpreader(KubernetesClient client, Evictor evictor, EventRecorder events, Clock wallClock) {
         this.client = client;
-        this.machines = new Machines(client);
+        this.moveTargetFinder = new MoveTargetFinder(client);
         this.evictor = evictor;
         this.events = events;
         this.wallClock = wallClock;
@@ -53,7 +53,7 @@ public final class NodeSpread {
     public interface Evictor {
 
         /** Whether any of these StatefulSets has a terminating pod. */
-        boolean isUnderWay(List<StatefulSet> nodes);
+        boolean hasTerminatingPod(List<StatefulSet> nodes);
 
         /** Evicts a pod. Returns false if the PodDisruptionBudget does not allow it. */
         boolean evict(Pod pod);
@@ -62,27 +62,27 @@ public final class NodeSpread {
     /**
      * The current placement of a set's Redis pods, and whether one of them can be moved.
      *
-     * @param isAdmitted whether the set is bootstrapped, so that sidecars may use it
-     * @param present the existing StatefulSets of its nodes
+     * @param isBootstrapped whether the set is bootstrapped, so that sidecars may use it
+     * @param statefulSets the existing StatefulSets of its nodes
      */
-    public record Survey(
+    public record PlacementAnalysis(
             RedisNodeSet set,
-            boolean isAdmitted,
-            List<StatefulSet> present,
+            boolean isBootstrapped,
+            List<StatefulSet> statefulSets,
             Collection<Pod> pods,
             Placement placement,
-            Remedy remedy) {
+            MoveDecision remedy) {
 
-        public SpreadRule ruleOf(String node) {
-            return SpreadRule.choose(set, isAdmitted, node, present, placement, remedy.equals(new Remedy.Move(node)));
+        public SpreadRule spreadRuleFor(String node) {
+            return SpreadRule.choose(set, isBootstrapped, node, statefulSets, placement, remedy.equals(new MoveDecision.Move(node)));
         }
     }
 
     /** Determines where the Redis pods run and whether one can be moved. Changes nothing. */
-    public Survey survey(
-            RedisNodeSet set, List<StatefulSet> present, Collection<Pod> pods, boolean isAdmitted, boolean areReady) {
+    public PlacementAnalysis analyzePlacement(
+            RedisNodeSet set, List<StatefulSet> statefulSets, Collection<Pod> pods, boolean isBootstrapped, boolean areReady) {
         Placement placement = Placement.of(set, pods);
-        return new Survey(set, isAdmitted, present, pods, placement, machines.find(set, placement, areReady));
+        return new PlacementAnalysis(set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areReady));
     }
 
     /**
@@ -93,59 +93,59 @@ public final class NodeSpread {
      * @param errors collects the requests that the API server rejected
      * @return the {@code NodesSpread} condition; empty for a single-node set
      */
-    public Optional<SpreadCondition> advance(
-            Survey survey, List<StatefulSet> nodes, BooleanSupplier isSafe, ApplyErrors errors) {
-        int size = survey.set().getSpec().nodes();
+    public Optional<SpreadCondition> moveNextIfSafe(
+            PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, BooleanSupplier isSafe, ApplyErrors errors) {
+        int size = placementAnalysis.set().getSpec().nodes();
         if (size == 1) {
             return Optional.empty();
         }
-        Moves moves = nodes.size() < size
-                ? Moves.NONE
-                : Moves.parse(nodes.getFirst().getMetadata().getAnnotations().get(Moves.ANNOTATION));
-        if (survey.remedy() instanceof Remedy.Move(String node)) {
-            boolean isDue = !moves.areUsedUp(size) && !wallClock.instant().isBefore(moves.pauseEnds());
-            if (isDue && keepsApart(nodes, node) && isSafe.getAsBoolean()) {
-                errors.applyOptional("Eviction", () -> unlessOutdated(() -> move(survey, nodes, node, moves)));
+        MoveHistory moveHistory = nodes.size() < size
+                ? MoveHistory.NONE
+                : MoveHistory.parse(nodes.getFirst().getMetadata().getAnnotations().get(MoveHistory.ANNOTATION));
+        if (placementAnalysis.remedy() instanceof MoveDecision.Move(String node)) {
+            boolean isDue = !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
+            if (isDue && hasSeparatingRule(nodes, node) && isSafe.getAsBoolean()) {
+                errors.applyOptional("Eviction", () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
             }
-        } else if (isAtRest(survey) && moves.mayBeForgotten(wallClock.instant())) {
-            errors.applyOptional("StatefulSet", () -> unlessOutdated(() -> note(nodes.getFirst(), null)));
+        } else if (isPlacementStable(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
+            errors.applyOptional("StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
         }
-        return Optional.of(SpreadCondition.of(survey, moves, wallClock.instant()));
+        return Optional.of(SpreadCondition.of(placementAnalysis, moveHistory, wallClock.instant()));
     }
 
     /**
      * Whether the node's pod template has a rule that keeps Redis pods apart. A node with a legacy rule is not evicted
      * here. It gets a new template, and moves in the rolling update.
      */
-    private static boolean keepsApart(List<StatefulSet> nodes, String node) {
+    private static boolean hasSeparatingRule(List<StatefulSet> nodes, String node) {
         return nodes.stream()
                 .anyMatch(it -> it.getMetadata().getName().equals(node)
-                        && SpreadRule.of(it).keepsApart());
+                        && SpreadRule.of(it).separatesPods());
     }
 
-    private static boolean isAtRest(Survey survey) {
-        return survey.placement().unscheduled().isEmpty()
-                && survey.remedy() instanceof Remedy.Stay stay
-                && stay != Remedy.Stay.NOT_READY;
+    private static boolean isPlacementStable(PlacementAnalysis placementAnalysis) {
+        return placementAnalysis.placement().unscheduledRedisNodes().isEmpty()
+                && placementAnalysis.remedy() instanceof MoveDecision.NoMove noMove
+                && noMove != MoveDecision.NoMove.PODS_NOT_READY;
     }
 
-    private void move(Survey survey, List<StatefulSet> nodes, String node, Moves moves) {
-        if (evictor.isUnderWay(nodes)) {
+    private void move(PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, String node, MoveHistory moveHistory) {
+        if (evictor.hasTerminatingPod(nodes)) {
             return;
         }
-        Pod pod = survey.pods().stream()
+        Pod pod = placementAnalysis.pods().stream()
                 .filter(it -> it.getMetadata().getName().equals(NodeSetNames.podName(node)))
                 .findAny()
                 .orElseThrow();
         // Record the move before the eviction, so that none goes uncounted.
-        note(nodes.getFirst(), moves.andOneAt(wallClock.instant()).text());
+        writeMoveHistory(nodes.getFirst(), moveHistory.withMoveAt(wallClock.instant()).toAnnotationValue());
         if (evictor.evict(pod)) {
-            String machine = pod.getSpec().getNodeName();
+            String kubernetesNode = pod.getSpec().getNodeName();
             events.normal(
-                    survey.set(),
+                    placementAnalysis.set(),
                     "MovingNode",
                     pod.getMetadata().getUid(),
-                    SpreadCondition.neighbours(survey.placement(), machine) + "; the operator evicts the pod of " + node
+                    SpreadCondition.describeColocation(placementAnalysis.placement(), kubernetesNode) + "; the operator evicts the pod of " + node
                             + ", because another Kubernetes node can take it");
         }
     }
@@ -156,17 +156,17 @@ public final class NodeSpread {
      *
      * @param moves the new value, or null to remove the annotation
      */
-    private void note(StatefulSet first, @Nullable String moves) {
+    private void writeMoveHistory(StatefulSet first, @Nullable String moves) {
         String version = first.getMetadata().getResourceVersion();
-        var metadata = object("resourceVersion", version, "annotations", object(Moves.ANNOTATION, moves));
+        var metadata = object("resourceVersion", version, "annotations", object(MoveHistory.ANNOTATION, moves));
         client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), Json.serialize(object("metadata", metadata)));
     }
 
-    private static void unlessOutdated(Runnable write) {
+    private static void ignoreStaleCacheErrors(Runnable write) {
         try {
             write.run();
         } catch (KubernetesClientException e) {
-            if (!OUTDATED.contains(e.getCode())) {
+            if (!STALE_CACHE_STATUS_CODES.contains(e.getCode())) {
                 throw e;
             }
         }
