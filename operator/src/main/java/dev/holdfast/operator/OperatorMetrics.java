@@ -57,7 +57,7 @@ final class OperatorMetrics {
      * series exists before the first increment, which Prometheus would otherwise miss.
      */
     void registerClockRecoveryCounter(NodeClient nodes) {
-        FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockRecoveries)
+        FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockBasedRecoveryCount)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
                 .register(registry);
     }

@@ -16,9 +16,9 @@ import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
-import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleasingClient;
 import dev.holdfast.operator.trimming.TrimmingFactory;
 import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -101,7 +101,7 @@ final class ReconcileLoops implements AutoCloseable {
         Set<String> served = readableNamespaces(watched);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
-        NodeClient yieldingClient = new YieldingClient(nodes, threads);
+        NodeClient yieldingClient = new PermitReleasingClient(nodes, threads);
         this.namespaceNodeSets = new NamespaceNodeSets(
                 yieldingClient, threads, new Quarantines(client, settings, new InjectedPodSource(), wallClock), System::nanoTime);
         this.operator = new Operator(overrides -> overrides
@@ -132,7 +132,7 @@ final class ReconcileLoops implements AutoCloseable {
                 namespaceNodeSets::getOrCreateNodes,
                 namespaceNodeSets::ensureLeaseBoundCovers,
                 new DedicatedNodeSetCreator(client, ownNodeSet),
-                new NodeBars(yieldingClient, nodeSetReconciler::credentials),
+                new LockAdmin(yieldingClient, nodeSetReconciler::credentials),
                 sharedSets);
         this.lockController = register(lockReconciler, served);
         this.nodeSetController = register(nodeSetReconciler, served.isEmpty() ? served : settings.watchedNamespaces(served));

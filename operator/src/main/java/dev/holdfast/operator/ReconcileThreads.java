@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
+import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleaser;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * would otherwise call the API server at once. A reconciliation releases its permit while it waits for Redis.
  * Thread-safe.
  */
-final class ReconcileThreads implements Yielding {
+final class ReconcileThreads implements PermitReleaser {
 
     /**
      * Creates threads that inherit no thread-locals. An informer starts them, and the log fields of its event do not
@@ -53,7 +53,7 @@ final class ReconcileThreads implements Yielding {
     }
 
     @Override
-    public <T> T whileOthersGoOn(Supplier<T> waiting) {
+    public <T> T withoutPermit(Supplier<T> waiting) {
         permits.release();
         try {
             return waiting.get();

@@ -98,7 +98,7 @@ class LocalNodeRestartTest {
         // Instead of the start of a shared set, which takes half a minute.
         await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
-                        nodes.admitFresh(namespace.nodeSet("eu"), credentials()).isEmpty());
+                        nodes.bootstrap(namespace.nodeSet("eu"), credentials()).isEmpty());
         login.triggerReread();
         namespace.awaitNodeSet("eu", "AllNodesVoting", "AllVote");
     }
@@ -116,7 +116,7 @@ class LocalNodeRestartTest {
 
     private NodeSet set() {
         var resource = namespace.nodeSet("eu");
-        return nodes.shared(resource, credentials(), it -> it.set(NodeSetNames.uid(resource)));
+        return nodes.withAdminAccess(resource, credentials(), it -> it.set(NodeSetNames.uid(resource)));
     }
 
     @Test

@@ -15,8 +15,8 @@ import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
-import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
-import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
+import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleaser;
+import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleasingClient;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lock;
@@ -457,9 +457,9 @@ class NamespaceNodeSetsTest {
         clients = server.operatorClients(operator.name())
                 .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new WatchEventDropper("secrets")));
         AtomicInteger calls = new AtomicInteger();
-        loops = loops(new YieldingClient(redis.nodes(), new Yielding() {
+        loops = loops(new PermitReleasingClient(redis.nodes(), new PermitReleaser() {
             @Override
-            public <T> T whileOthersGoOn(Supplier<T> waiting) {
+            public <T> T withoutPermit(Supplier<T> waiting) {
                 T answer = waiting.get();
                 calls.incrementAndGet();
                 return answer;

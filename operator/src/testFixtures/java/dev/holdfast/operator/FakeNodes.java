@@ -47,9 +47,9 @@ final class FakeNodes implements NodeClient {
     }
 
     @Override
-    public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {
+    public Optional<String> bootstrap(RedisNodeSet set, Credentials credentials) {
         if (real(set).isPresent()) {
-            return real(set).get().admitFresh(set, credentials);
+            return real(set).get().bootstrap(set, credentials);
         }
         admitted.add(set.getMetadata().getUid());
         recordedBefore.add(recorded.apply(set));
@@ -61,9 +61,9 @@ final class FakeNodes implements NodeClient {
 
     /** Works on a set without nodes, so that nothing fails. */
     @Override
-    public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
+    public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
         if (real(set).isPresent()) {
-            return real(set).get().shared(set, operator, work);
+            return real(set).get().withAdminAccess(set, operator, work);
         }
         return work.apply(new SharedNodes(NodeSet.managed(
                 "none", "none", List.of(), set.getSpec().maxLeaseDuration(), false, NodeSet.Security.none())));
@@ -87,7 +87,7 @@ final class FakeNodes implements NodeClient {
     }
 
     @Override
-    public Inspection inspect(RedisNodeSet set, Credentials credentials) {
+    public InspectionResult inspect(RedisNodeSet set, Credentials credentials) {
         if (real(set).isPresent()) {
             return real(set).get().inspect(set, credentials);
         }
@@ -96,7 +96,7 @@ final class FakeNodes implements NodeClient {
                 .mapToObj(
                         slot -> node(set, "holdfast-" + set.getMetadata().getName() + '-' + slot, addresses.get(slot)))
                 .toList();
-        return new Inspection(nodes, Map.of());
+        return new InspectionResult(nodes, Map.of());
     }
 
     private Node node(RedisNodeSet set, String name, String address) {

@@ -11,7 +11,7 @@ import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
-import dev.holdfast.operator.nodeset.redis.NodeClient.Yielding;
+import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleaser;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.redis.Functions;
@@ -64,7 +64,7 @@ public final class NamespaceNodeSets {
                     + " the users of all namespaces; give this namespace Redis nodes of its own, then delete the lock and apply it again";
 
     private final NodeClient redisClient;
-    private final Yielding yielding;
+    private final PermitReleaser yielding;
     private final Quarantines quarantines;
     private final LongSupplier nanoClock;
     /** Serializes changes to the Redis users. */
@@ -98,7 +98,7 @@ public final class NamespaceNodeSets {
      * @param yielding lets other reconciliations run while one blocks in this class
      * @param nanoClock monotonic, in nanoseconds
      */
-    public NamespaceNodeSets(NodeClient nodes, Yielding yielding, Quarantines quarantines, LongSupplier nanoClock) {
+    public NamespaceNodeSets(NodeClient nodes, PermitReleaser yielding, Quarantines quarantines, LongSupplier nanoClock) {
         this.quarantines = quarantines;
         this.redisClient = nodes;
         this.yielding = yielding;
@@ -203,7 +203,7 @@ public final class NamespaceNodeSets {
      */
     private @Nullable RedisSnapshot awaitFirstInspection() {
         if (latestSnapshot == null) {
-            yielding.whileOthersGoOn(() -> {
+            yielding.withoutPermit(() -> {
                 try {
                     return firstInspection.await(FIRST_INSPECTION_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 } catch (InterruptedException _) {
@@ -246,7 +246,7 @@ public final class NamespaceNodeSets {
      * the lock. Otherwise the thread that holds the lock could get no permit back after its calls to Redis.
      */
     private <T> T withChangeLock(Supplier<T> change) {
-        yielding.whileOthersGoOn(() -> {
+        yielding.withoutPermit(() -> {
             changeLock.lock();
             return changeLock;
         });
@@ -270,7 +270,7 @@ public final class NamespaceNodeSets {
         if (fresh.isEmpty()) {
             return List.of();
         }
-        return redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.admit(fresh.keySet())).stream()
+        return redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.admit(fresh.keySet())).stream()
                 .map(uid -> new NodeUser(NodeSetSecrets.NAMESPACE_USER_PREFIX + fresh.get(uid), Rights.FUNCTIONS, uid, List.of()))
                 .toList();
     }
@@ -292,7 +292,7 @@ public final class NamespaceNodeSets {
         assert changeLock.isHeldByCurrentThread();
         NodeFiles files = secrets.reconcileUsers(
                 set,
-                record -> record.with(change.apply(record.users()), withCurrentFunctions(record.functions())),
+                record -> record.withUsersAndFunctions(change.apply(record.users()), withCurrentFunctions(record.functions())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The status may lag behind the admission, so also trust the previous snapshot of the same set.
@@ -374,7 +374,7 @@ public final class NamespaceNodeSets {
 
     private <T> List<Outcome<T>> callAllNodes(Function<SharedNodes, List<Outcome<T>>> work) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        return redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), work);
+        return redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), work);
     }
 
     private RedisSnapshot refreshVotes(RedisSnapshot redisSnapshot) {
@@ -383,7 +383,7 @@ public final class NamespaceNodeSets {
         NamespaceVotes votes = uids.isEmpty() || !redisSnapshot.isAdmitted
                 ? NamespaceVotes.UNKNOWN
                 : new NamespaceVotes(
-                        redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.voting(uids)).stream()
+                        redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.voting(uids)).stream()
                                 .map(outcome -> outcome instanceof Outcome.Done(var sets)
                                         ? Optional.of(sets)
                                         : Optional.<Set<String>>empty())
@@ -428,7 +428,7 @@ public final class NamespaceNodeSets {
     Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         Map<String, String> namespaces = redisSnapshot.namespacesByUid();
-        SharedNodes shared = redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        SharedNodes shared = redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         return uid -> Optional.of(quarantines.earlyAdmissionFor(redisSnapshot.set, uid, namespaces, shared));
     }
 
@@ -452,7 +452,7 @@ public final class NamespaceNodeSets {
      */
     Optional<CapacityCondition> watchLoad(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        SharedNodes shared = redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        SharedNodes shared = redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         loadMonitor.startMonitoring(shared.set(redisSnapshot.set.getMetadata().getUid()), shared.resolver(), redisSnapshot.files.users(), onChange);
         return loadMonitor.shortage().map(ResourceShortage::condition);
     }

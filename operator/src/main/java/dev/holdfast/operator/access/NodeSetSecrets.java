@@ -101,7 +101,7 @@ final class NodeSetSecrets {
         Optional<Secret> record = store.readManaged(names.namespace(), names.nodeFilesSecretName());
         Optional<Secret> backup = store.find(names.namespace(), names.backupSecretName());
         Optional<Secret> own = record.filter(it -> belongsToSet(set, it));
-        Optional<Secret> intact = own.filter(NodeFiles::isIntact)
+        Optional<Secret> intact = own.filter(NodeFiles::hasRequiredKeys)
                 .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
                         && belongsToSet(set, it)
                         && !lastFilesBySetUid.containsKey(set.getMetadata().getUid())))
@@ -121,7 +121,7 @@ final class NodeSetSecrets {
                 .map(login -> isNamespaceUnavailable(login) ? login : withUndeliveredPassword(set, login, now).advanceRotation(request, now, propagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
-                wanted.password(),
+                wanted.operatorPassword(),
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
@@ -135,7 +135,7 @@ final class NodeSetSecrets {
                         .filter(login -> login.secret().isEmpty() || login.differsFromSecret())
                         .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
         setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
-        store.write(record, LeaseBoundsStore.carryOverBounds(record, withOwner(set, files.nodes(set))));
+        store.write(record, LeaseBoundsStore.carryOverBounds(record, withOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
@@ -146,7 +146,7 @@ final class NodeSetSecrets {
                                 backup,
                                 withOwner(
                                         set,
-                                        files.nodes(set)
+                                        files.toSecret(set)
                                                 .edit()
                                                 .editMetadata()
                                                 .withName(names.backupSecretName())
@@ -233,7 +233,7 @@ final class NodeSetSecrets {
         byte[] functions = Base64.getDecoder().decode(files.functions());
         int maxClients = RedisConfiguration.maxClients(set.getSpec());
         List<Outcome<Integer>> outcomes =
-                redisClient.shared(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
+                redisClient.withAdminAccess(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
         int failures = 0;
         for (int slot = 0; slot < outcomes.size(); slot++) {
             if (outcomes.get(slot) instanceof Outcome.Failed<Integer>(var reason)) {
@@ -316,7 +316,7 @@ final class NodeSetSecrets {
 
     private void writeCredentialsSecret(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
         NodeSetNames names = NodeSetNames.of(set);
-        String authorities = files.tls().map(Tls::authorities).orElse("");
+        String authorities = files.tls().map(Tls::caBundle).orElse("");
         Secret wanted = namespaceOf(login.user())
                 .map(namespace ->
                         withoutInstanceLabel(login.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
@@ -360,10 +360,10 @@ final class NodeSetSecrets {
         return Stream.concat(
                         Optional.ofNullable(lastFilesBySetUid.get(set.getMetadata().getUid()))
                                 .flatMap(NodeFiles::tls)
-                                .map(Tls::authorities)
+                                .map(Tls::caBundle)
                                 .stream(),
                         Stream.concat(record.stream(), sidecarSecrets)
-                                .map(known -> SecretStore.decodedValue(known, NodeFiles.AUTHORITIES)))
+                                .map(known -> SecretStore.decodedValue(known, NodeFiles.CA_FILE)))
                 .distinct()
                 .toList();
     }

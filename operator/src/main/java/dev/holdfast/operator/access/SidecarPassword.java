@@ -110,7 +110,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
     Secret desiredSecret(String set, String namespace, String name, String authorities) {
         Map<String, String> texts = new TreeMap<>(Map.of(USERNAME, user.name(), PASSWORD, password));
         if (!authorities.isEmpty()) {
-            texts.put(NodeFiles.AUTHORITIES, authorities);
+            texts.put(NodeFiles.CA_FILE, authorities);
         }
         return SecretStore.secretBuilder(set, namespace, name, texts)
                 .editMetadata()

@@ -36,7 +36,7 @@ record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, Informer
         List<String> hashes = record.users().stream()
                 .flatMap(user -> user.passwordHashes().stream())
                 .toList();
-        return record.with(
+        return record.withUsersAndFunctions(
                 List.of(new NodeUser(REDIS_USER_NAME, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)), "");
     }
 

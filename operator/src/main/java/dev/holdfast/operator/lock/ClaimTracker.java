@@ -6,7 +6,7 @@ import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
-import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Collections;
@@ -208,7 +208,7 @@ final class ClaimTracker {
      * @param before the result of {@link #beginRead}
      * @return whether the result of {@link #compare} has changed
      */
-    synchronized boolean completeRead(ReportSnapshot before, NodeEntries.OfLock stored, long now) {
+    synchronized boolean completeRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
         for (ReportedClaim claim : before.claims) {
@@ -243,16 +243,16 @@ final class ClaimTracker {
      * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns their
      * {@link UnreportedLease#sequenceNumberSum} by pod name.
      */
-    private Map<String, Long> findUnreportedLeases(ReportSnapshot before, NodeEntries.OfLock stored) {
+    private Map<String, Long> findUnreportedLeases(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored) {
         Map<String, String> podsByHolder = new HashMap<>();
         before.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
         Map<String, Long> unreported = new HashMap<>();
         for (int slot = 0; slot < before.slotCount; slot++) {
-            Optional<NodeEntries.StoredLease> lease = stored.lease(slot);
+            Optional<LockEntriesSnapshot.StoredLease> lease = stored.lease(slot);
             String pod = lease.map(it -> podsByHolder.get(it.holder())).orElse("");
             PodReport report = before.reportsByPod.get(pod);
             if (report != null && report.equals(reportSnapshot.reportsByPod.get(pod)) && !report.tokens.containsKey(slot)) {
-                unreported.merge(pod, lease.orElseThrow().operation(), Long::sum);
+                unreported.merge(pod, lease.orElseThrow().renewalSequence(), Long::sum);
             }
         }
         return unreported;

@@ -7,8 +7,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
-import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
+import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
@@ -47,7 +47,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      */
     private static final int SLOTS_PER_READ_BATCH = 5000;
 
-    private final NodeBars lockAdmin;
+    private final LockAdmin lockAdmin;
     private final LongSupplier nanoClock;
     private final Predicate<ResourceID> lockExists;
     private final Function<ResourceID, Optional<RedisNodeSet>> nodeSetLookup;
@@ -71,7 +71,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * @param nodeSetLookup looks up a node set in the cache
      */
     ClaimVerifier(
-            NodeBars lockAdmin,
+            LockAdmin lockAdmin,
             LongSupplier nanoClock,
             Predicate<ResourceID> lockExists,
             Function<ResourceID, Optional<RedisNodeSet>> nodeSetLookup) {
@@ -187,10 +187,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         Map<String, Map<String, Integer>> slots = new HashMap<>();
         pendingReads.forEach(it -> slots.computeIfAbsent(it.tracker.nodeSet.uid(), _ -> new HashMap<>())
                 .merge(it.lock.getName(), it.reports.slotCount(), Math::max));
-        NodeEntries entries = lockAdmin.entries(set.get(), slots);
+        LockEntriesSnapshot entries = lockAdmin.readEntries(set.get(), slots);
         long now = nanoClock.getAsLong();
         for (PendingRead it : pendingReads) {
-            Optional<NodeEntries.OfLock> shown = entries.of(it.tracker.nodeSet.uid(), it.lock.getName());
+            Optional<LockEntriesSnapshot.LockSlots> shown = entries.forLock(it.tracker.nodeSet.uid(), it.lock.getName());
             if (shown.isPresent() && it.tracker.completeRead(it.reports, shown.get(), now) && isRunning()) {
                 propagateEvent(it.lock);
             }

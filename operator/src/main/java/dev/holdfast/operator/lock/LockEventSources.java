@@ -12,7 +12,7 @@ import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.config.informer.InformerEventSourceConfiguration;
@@ -57,7 +57,7 @@ final class LockEventSources {
             NodeSetSettings nodeSets,
             NodeSetSelector nodeSetSelector,
             SharedSets sharedSets,
-            NodeBars lockAdmin) {
+            LockAdmin lockAdmin) {
         this.claimVerifier = new ClaimVerifier(
                 lockAdmin,
                 nanoClock,

@@ -17,7 +17,7 @@ import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -84,7 +84,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             Function<String, NodeSetResolution> clusterNodes,
             BiConsumer<String, List<Secret>> extendQuarantine,
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
-            NodeBars lockAdmin,
+            LockAdmin lockAdmin,
             SharedSets sharedSets) {
         this.watches = watches;
         LiveReads reads = new LiveReads(client);

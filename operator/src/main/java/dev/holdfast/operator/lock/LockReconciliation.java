@@ -25,8 +25,8 @@ import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
-import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
@@ -69,7 +69,7 @@ final class LockReconciliation {
             SharedSets sharedSets,
             ShardMigration shardMigration,
             PauseController suspension,
-            NodeBars lockAdmin,
+            LockAdmin lockAdmin,
             NodeSetSettings nodeSets,
             ClaimVerifier claimVerifier,
             TerminatedPodLeases terminatedPodLeases,
@@ -133,11 +133,11 @@ final class LockReconciliation {
         NodeSetResolution nodes = lockLayout.nodes();
         releaseLeasesOfTerminatedPods(nodes);
         boolean isPaused = lock.getSpec().suspends() || lockLayout.resize().requiresPause();
-        Optional<Finding> pause = dependencies.suspension.advancePause(lock, isPaused, nodeSet, nodes, earlier);
+        Optional<PauseState> pause = dependencies.suspension.advancePause(lock, isPaused, nodeSet, nodes, earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
             // The sidecars rebalance shards by themselves. A lock with shards has no Service, and clusters cannot share
             // it.
-            LockLayout effectiveLayout = pause.filter(Finding::isBarred).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
+            LockLayout effectiveLayout = pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
             LockHolders owners =
                     checkClaims(ShardClaims.of(lock, effectiveLayout.shards(), cachedPods()), effectiveLayout.shards(), nodes, knownSets);
             CrossClusterStatus across = CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
@@ -238,7 +238,7 @@ final class LockReconciliation {
         if (nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum() && nodeSet.isPresent()) {
             dependencies.terminatedPodLeases
                     .drainTerminated(lock.getMetadata().getNamespace(), name)
-                    .forEach(ended -> dependencies.lockAdmin.release(nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
+                    .forEach(ended -> dependencies.lockAdmin.releaseLeasesAsync(nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
         }
     }
 
@@ -282,7 +282,7 @@ final class LockReconciliation {
      * taken from the lock's Secret, because users can edit it.
      */
     private Optional<TrafficRouter.UnreachableMarker> unreachableMarker(NodeSetResolution nodes) {
-        NodeBars lockAdmin = dependencies.lockAdmin;
+        LockAdmin lockAdmin = dependencies.lockAdmin;
         String lockName = name; // Copied so that the long-lived lambda does not capture this object.
         return nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum()
                 ? nodeSet.map(it -> (pod, ttl) -> lockAdmin.markUnreachable(it, ready.nodes(), lockName, pod, ttl))
@@ -290,7 +290,7 @@ final class LockReconciliation {
     }
 
     private Optional<PreferredCondition> reconcileHandovers(
-            Succession succession, CrossClusterStatus across, Optional<Finding> pause) {
+            Succession succession, CrossClusterStatus across, Optional<PauseState> pause) {
         LockHolders holders = succession.pods();
         errors.runRequired("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
@@ -372,7 +372,7 @@ final class LockReconciliation {
      * next step of the pause instead.
      */
     private void resumeUnlessPaused(
-            NodeSetResolution nodes, LockHolders holders, boolean isPaused, Optional<Finding> pause, boolean isStatusWritten) {
+            NodeSetResolution nodes, LockHolders holders, boolean isPaused, Optional<PauseState> pause, boolean isStatusWritten) {
         if (isPaused) {
             requeueDelays.add(PauseController.requeueDelay(nodes, pause, holders));
         } else if (isStatusWritten) {

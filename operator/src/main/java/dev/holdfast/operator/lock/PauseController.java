@@ -10,9 +10,9 @@ import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
-import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
-import dev.holdfast.operator.nodeset.redis.NodeBars.RunningLease;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.ActiveLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Collections;
@@ -74,7 +74,7 @@ final class PauseController {
      */
     private static final Duration IDLE_STATE_TTL = Duration.ofMinutes(10);
 
-    private final NodeBars lockAdmin;
+    private final LockAdmin lockAdmin;
     private final PodPatches patches;
     private final LongSupplier nanoClock;
     /** The pauses in progress, by lock uid. */
@@ -93,16 +93,16 @@ final class PauseController {
     }
 
     private static final class PauseProgress {
-        private final NodeBars.Bar pauseMarker;
+        private final LockAdmin.LockPauser pauseMarker;
         /** When each lease was first seen on the Redis nodes, in monotonic nanoseconds. */
-        private final Map<RunningLease, Long> leaseFirstSeenNanos = new HashMap<>();
+        private final Map<ActiveLease, Long> leaseFirstSeenNanos = new HashMap<>();
         /** The pods that were sent a hand-over request while the Redis nodes had no quorum. */
         private final Set<String> podsRequestedWithoutQuorum = new HashSet<>();
 
         private volatile long lastUsedNanos;
 
-        PauseProgress(NodeBars.Bar bar, long now) {
-            this.pauseMarker = bar;
+        PauseProgress(LockAdmin.LockPauser lockPauser, long now) {
+            this.pauseMarker = lockPauser;
             this.lastUsedNanos = now;
         }
     }
@@ -110,7 +110,7 @@ final class PauseController {
     /** When to try next to remove a pause marker, and whether all Redis nodes confirmed the last attempt. */
     private record MarkerRemoval(long dueAtNanos, boolean isDone) {}
 
-    PauseController(NodeBars lockAdmin, PodPatches patches, LongSupplier nanoClock) {
+    PauseController(LockAdmin lockAdmin, PodPatches patches, LongSupplier nanoClock) {
         this.lockAdmin = lockAdmin;
         this.patches = patches;
         this.nanoClock = nanoClock;
@@ -120,7 +120,7 @@ final class PauseController {
      * Sets or refreshes the pause marker of a paused lock, and displaces overdue holders. Blocks for up to a second
      * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
      */
-    Optional<Finding> advancePause(
+    Optional<PauseState> advancePause(
             DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, NodeSetResolution nodes, LockHolders pods) {
         if (!isPaused) {
             pauses.remove(uid(lock));
@@ -134,7 +134,7 @@ final class PauseController {
         pauses.values().removeIf(other -> now - other.lastUsedNanos > IDLE_STATE_TTL.toNanos());
         PauseProgress pauseProgress = pauses.computeIfAbsent(
                 uid(lock),
-                _ -> new PauseProgress(lockAdmin.of(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
+                _ -> new PauseProgress(lockAdmin.newPauser(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
         pauseProgress.lastUsedNanos = now;
         Set<String> displaced = pauseProgress.leaseFirstSeenNanos.entrySet().stream()
                 .filter(lease -> now - lease.getValue()
@@ -144,10 +144,10 @@ final class PauseController {
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
         Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.leaseFirstSeenNanos.keySet()), pods) ? POLL_INTERVAL : Duration.ZERO;
-        Finding finding = pauseProgress.pauseMarker.advance(set.get(), ready.nodes(), displaced, watchFor);
-        pauseProgress.leaseFirstSeenNanos.keySet().retainAll(finding.leases());
-        finding.leases().forEach(lease -> pauseProgress.leaseFirstSeenNanos.putIfAbsent(lease, now));
-        return Optional.of(finding);
+        PauseState pauseState = pauseProgress.pauseMarker.pauseFreeSlots(set.get(), ready.nodes(), displaced, watchFor);
+        pauseProgress.leaseFirstSeenNanos.keySet().retainAll(pauseState.leases());
+        pauseState.leases().forEach(lease -> pauseProgress.leaseFirstSeenNanos.putIfAbsent(lease, now));
+        return Optional.of(pauseState);
     }
 
     /**
@@ -173,21 +173,21 @@ final class PauseController {
      * set. A pod that must keep its lock, such as that of a Job, may hold it for hours, so it counts only while a pod
      * is campaigning.
      */
-    private static boolean mayReleaseSoon(List<RunningLease> leases, LockHolders pods) {
+    private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
-                .anyMatch(lease -> !lease.isDisplaced() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
+                .anyMatch(lease -> !lease.isRenewalBlocked() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
-    void requestHandovers(DistributedLock lock, Finding finding, LockHolders pods) {
+    void requestHandovers(DistributedLock lock, PauseState pauseState, LockHolders pods) {
         Map<String, Long> tokens = new HashMap<>();
-        finding.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
+        pauseState.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
         PauseProgress pauseProgress = pauses.get(uid(lock));
         for (LockHolders.HeldLease heldLease : pods.leases()) {
             String name = heldLease.pod().getMetadata().getName();
-            if (SuspendedCondition.hasLeaseEnded(heldLease, finding)) {
+            if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
                 patches.withdrawClaim(pods.lock(), heldLease.pod());
-            } else if (finding.hasQuorum()
+            } else if (pauseState.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
                     || (pauseProgress != null && !isAnyCampaigning(pods) && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
@@ -202,9 +202,9 @@ final class PauseController {
      * Corrects the conditions of pods whose shard leases have certainly expired. No hand-over request is needed,
      * because sidecars release their shards by themselves in a pause.
      */
-    void withdrawExpiredShards(Finding finding, LockHolders owners) {
+    void withdrawExpiredShards(PauseState pauseState, LockHolders owners) {
         owners.leases().stream()
-                .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, finding))
+                .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, pauseState))
                 .map(LockHolders.HeldLease::pod)
                 .distinct()
                 .forEach(pod -> patches.withdrawClaim(owners.lock(), pod));
@@ -220,7 +220,7 @@ final class PauseController {
     }
 
     /** Computes what the lock's next status says about the pause. */
-    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods) {
+    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new PauseStatus(
                     Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))), true);
@@ -230,7 +230,7 @@ final class PauseController {
     }
 
     /** The delay until the next reconciliation of a paused lock. */
-    static Duration requeueDelay(NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods) {
+    static Duration requeueDelay(NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods) {
         if (!(nodes instanceof NodeSetResolution.Ready ready)) {
             return MAX_MARKER_REFRESH_INTERVAL;
         }
@@ -240,7 +240,7 @@ final class PauseController {
         // Refresh the marker before a restarted Redis node votes again. Its quarantine lasts longer than
         // maxLeaseDuration.
         Duration refreshInterval = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
-        if (finding.get().isBarred()) {
+        if (finding.get().isPaused()) {
             return refreshInterval;
         }
         return mayReleaseSoon(finding.get().leases(), pods) ? IMMEDIATE_REQUEUE_DELAY : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
@@ -280,7 +280,7 @@ final class PauseController {
         if (now - dueAtNanos < PREFERRED_POD_WAIT_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
             return Optional.of(POLL_INTERVAL);
         }
-        boolean isDone = lockAdmin.lift(set.get(), ready.nodes(), pods.lock());
+        boolean isDone = lockAdmin.resume(set.get(), ready.nodes(), pods.lock());
         markerRemovals.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isDone));
         return Optional.of(isDone && statusRecordsPauseMarker(lock) ? LockStatusWriter.CACHE_SYNC_DELAY : MARKER_REMOVAL_RETRY_DELAY);
     }

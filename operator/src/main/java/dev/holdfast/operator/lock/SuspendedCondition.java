@@ -7,8 +7,8 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
-import dev.holdfast.operator.nodeset.redis.NodeBars.Finding;
-import dev.holdfast.operator.nodeset.redis.NodeBars.RunningLease;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.ActiveLease;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
@@ -47,10 +47,10 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * @param wasConfirmed whether the current status has the condition as True. That is still reliable, because the
      *     operator removes the condition before it removes a pause marker
      */
-    static SuspendedCondition of(NodeSetResolution nodes, Optional<Finding> finding, LockHolders pods, boolean wasConfirmed) {
-        List<RunningLease> leases = finding.map(Finding::leases).orElse(List.of());
+    static SuspendedCondition of(NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods, boolean wasConfirmed) {
+        List<ActiveLease> leases = finding.map(PauseState::leases).orElse(List.of());
         List<String> holders = Stream.concat(
-                        leases.stream().map(RunningLease::pod),
+                        leases.stream().map(ActiveLease::pod),
                         pods.holderPods().stream().map(pod -> pod.getMetadata().getName()))
                 .distinct()
                 .sorted()
@@ -62,27 +62,27 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         if (finding.isEmpty()) {
             return unconfirmed("Suspending", "the operator begins to pause the lock" + held);
         }
-        Finding found = finding.get();
+        PauseState found = finding.get();
         // Redis nodes that are unresponsive or in quarantine grant nothing, so only a holder disproves a confirmed
         // pause.
         boolean isUndisputed = leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
-        if (wasConfirmed ? isUndisputed : found.isBarred() && holders.isEmpty()) {
+        if (wasConfirmed ? isUndisputed : found.isPaused() && holders.isEmpty()) {
             return CONFIRMED;
         }
         if (!found.hasQuorum()) {
             return unconfirmed(
                     "NoQuorum",
-                    "too few Redis nodes refuse the lock (" + String.join("; ", found.faults()) + ')' + held
+                    "too few Redis nodes refuse the lock (" + String.join("; ", found.nodeErrors()) + ')' + held
                             + "; repair the Redis nodes and let the operator reach them, or scale the lock's pods to zero");
         }
         return explainPendingPause(holders, leases, pods);
     }
 
-    private static SuspendedCondition explainPendingPause(List<String> holders, List<RunningLease> leases, LockHolders pods) {
+    private static SuspendedCondition explainPendingPause(List<String> holders, List<ActiveLease> leases, LockHolders pods) {
         if (holders.isEmpty()) {
             return unconfirmed("Suspending", "the operator waits until the Redis nodes refuse all slots");
         }
-        if (!leases.isEmpty() && leases.stream().allMatch(RunningLease::isDisplaced)) {
+        if (!leases.isEmpty() && leases.stream().allMatch(ActiveLease::isRenewalBlocked)) {
             return unconfirmed(
                     "LeaseExpiring",
                     "still held by " + formatPodNames(holders)
@@ -106,8 +106,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * Whether the Redis nodes prove that a reported lease has ended. A frozen pod, for example, keeps reporting its
      * lease.
      */
-    static boolean hasLeaseEnded(HeldLease heldLease, Finding finding) {
-        return finding.isBarred() && heldLease.token() <= finding.greatestToken();
+    static boolean hasLeaseEnded(HeldLease heldLease, PauseState pauseState) {
+        return pauseState.isPaused() && heldLease.token() <= pauseState.maxFencingToken();
     }
 
     /**

@@ -176,7 +176,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(secretStore)
                 .readManaged(names.namespace(), names.nodeFilesSecretName())
-                .filter(NodeFiles::isIntact)
+                .filter(NodeFiles::hasRequiredKeys)
                 .ifPresent(secret -> dependencies.standbyWatch().watch(cluster, secret));
     }
 

@@ -29,7 +29,7 @@ import dev.holdfast.operator.nodeset.placement.NodeSpreader.PlacementAnalysis;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
-import dev.holdfast.operator.nodeset.redis.NodeClient.Inspection;
+import dev.holdfast.operator.nodeset.redis.NodeClient.InspectionResult;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.KeptKeys;
@@ -134,13 +134,13 @@ final class NodeSetReconciliation {
         PendingPodDiagnosis pending = new PendingPodDiagnosis(context.getSecondaryResources(Pod.class));
         Progress bootstrap = dependencies.bootstrap.bootstrapIfNeeded(set, files.credentials(), pending, errors);
         // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
-        Supplier<Inspection> inspect =
-                () -> bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
+        Supplier<InspectionResult> inspect =
+                () -> bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new InspectionResult(List.of(), Map.of());
         Supplier<List<Node>> inspection = () -> inspect.get().nodes();
-        Inspection found = inspect.get();
+        InspectionResult found = inspect.get();
         List<Node> nodes = found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
-        status.failureCauses = found.causes();
+        status.failureCauses = found.failureCauses();
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
         if (tenants.spansAllNamespaces()) {
             takeOverStandbyWatch(haveKeptKeys);
@@ -163,10 +163,10 @@ final class NodeSetReconciliation {
         Credentials credentials = login.credentials();
         Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
-        Inspection found = dependencies.nodeClient.inspect(set, credentials);
+        InspectionResult found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = login.explainLoginFailures(found);
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
-        status.failureCauses = found.causes();
+        status.failureCauses = found.failureCauses();
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
         }
@@ -210,13 +210,13 @@ final class NodeSetReconciliation {
      * Inspects the Redis nodes. A node counts as voting only if it votes on the set itself and on every tenant's
      * logical set.
      */
-    private Inspection inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
+    private InspectionResult inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
         Set<String> ready = statefulSets.stream()
                 .filter(NodeReplacement::isReady)
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
-        Inspection own = dependencies.nodeClient.inspect(set, files.credentials());
-        return new Inspection(tenants.mergeLogicalSetVotes(own.nodes(), ready), own.causes());
+        InspectionResult own = dependencies.nodeClient.inspect(set, files.credentials());
+        return new InspectionResult(tenants.mergeLogicalSetVotes(own.nodes(), ready), own.failureCauses());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
@@ -251,7 +251,7 @@ final class NodeSetReconciliation {
                 .toList();
         return dependencies
                 .nodeClient
-                .shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
+                .withAdminAccess(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
                 .stream()
                 .allMatch(new Outcome.Done<>(true)::equals);
     }

@@ -50,7 +50,7 @@ final class StandbyQuarantineWatch {
                                 .map(NodeUser::uid))
                 .toList();
         Set<String> withoutVote = new HashSet<>();
-        for (Outcome<Set<String>> node : nodeClient.shared(set, credentials, it -> it.voting(uids))) {
+        for (Outcome<Set<String>> node : nodeClient.withAdminAccess(set, credentials, it -> it.voting(uids))) {
             if (node instanceof Outcome.Done(Set<String> voting)) {
                 uids.stream().filter(uid -> !voting.contains(uid)).forEach(withoutVote::add);
             }

@@ -3,8 +3,8 @@ package dev.holdfast.operator.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.redis.NodeEntries;
-import dev.holdfast.operator.nodeset.redis.NodeEntries.StoredLease;
+import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
+import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot.StoredLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -34,7 +34,7 @@ class ClaimTrackerTest {
     private long now = -Duration.ofSeconds(7).toNanos();
     private int readings;
 
-    private final NodeEntries.OfLock nodes = new NodeEntries.OfLock() {
+    private final LockEntriesSnapshot.LockSlots nodes = new LockEntriesSnapshot.LockSlots() {
         @Override
         public boolean hasEnded(int slot, String pod, long token) {
             return endedTokens.contains(token);

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -30,7 +30,7 @@ class ClaimVerifierTest {
         AtomicLong clock = new AtomicLong();
         try (RedisNodeClient nodes = new RedisNodeClient()) {
             ClaimVerifier check = new ClaimVerifier(
-                    new NodeBars(nodes, _ -> NodeClient.Credentials.NONE),
+                    new LockAdmin(nodes, _ -> NodeClient.Credentials.NONE),
                     () -> clock.addAndGet(Duration.ofMinutes(1).toNanos()),
                     _ -> true,
                     this::beginReading);

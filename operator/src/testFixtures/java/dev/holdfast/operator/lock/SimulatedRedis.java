@@ -1,6 +1,6 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * The simulated state of one lock on a quorum of Redis nodes: its leases, and the marks of unreachable pods. A lease
  * has no TTL, so the lease of a crashed holder remains.
  */
-final class SimulatedRedis implements NodeEntries.OfLock {
+final class SimulatedRedis implements LockEntriesSnapshot.LockSlots {
 
     /** @param renewedAt in seconds */
     record Entry(String pod, long token, int renewedAt) {}
@@ -54,7 +54,7 @@ final class SimulatedRedis implements NodeEntries.OfLock {
     }
 
     @Override
-    public Optional<NodeEntries.StoredLease> lease(int slot) {
-        return Optional.ofNullable(slots.get(slot)).map(it -> new NodeEntries.StoredLease(it.pod, it.renewedAt));
+    public Optional<LockEntriesSnapshot.StoredLease> lease(int slot) {
+        return Optional.ofNullable(slots.get(slot)).map(it -> new LockEntriesSnapshot.StoredLease(it.pod, it.renewedAt));
     }
 }

@@ -5,7 +5,7 @@
  * <p>A pause reaches the other cluster in these steps:
  *
  * <ol>
- *   <li>In the cluster with {@code spec.suspend}, {@code PauseController} uses {@code NodeBars} and {@code LockBar} to run
+ *   <li>In the cluster with {@code spec.suspend}, {@code PauseController} uses {@code LockAdmin} and {@code LockBar} to run
  *       {@code bar.lua}. The script sets the lock's pause marker, and adds the cluster's name to the key
  *       {@code pausing:<lock>}.
  *   <li>In the other cluster, {@code SharedSetWatch} polls that key through {@code ClusterBoard}. {@code ClusterLockReporter}

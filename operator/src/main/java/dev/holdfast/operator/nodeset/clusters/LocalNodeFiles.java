@@ -109,13 +109,13 @@ final class LocalNodeFiles {
         String salt = secretValue(before, SALT_KEY).isEmpty() ? NodeFiles.newPassword() : secretValue(before, SALT_KEY);
         String users = NodeUser.file(List.of(user));
         // The ACL user may not change the node's configuration at run time, so set the connection limit in the file.
-        String configuration = RedisConfiguration.text(node.singleNodeSpec()) + "maxclients "
+        String configuration = RedisConfiguration.render(node.singleNodeSpec()) + "maxclients "
                 + RedisConfiguration.maxClients(node.singleNodeSpec()) + '\n';
         write(
                 store,
                 before,
                 names.nodeFilesSecretName(),
-                Map.of(RedisConfiguration.FILE, configuration, NodeFiles.USERS, users, SALT_KEY, salt));
+                Map.of(RedisConfiguration.FILE_NAME, configuration, NodeFiles.ACL_FILE, users, SALT_KEY, salt));
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
@@ -128,18 +128,18 @@ final class LocalNodeFiles {
     private String ensureCertificate(UserProvidedCa signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.tlsSecretName());
-        ChainAndKey stored = new ChainAndKey(secretValue(before, NodeFiles.CERTIFICATE), secretValue(before, NodeFiles.KEY));
+        ChainAndKey stored = new ChainAndKey(secretValue(before, NodeFiles.CERTIFICATE_FILE), secretValue(before, NodeFiles.PRIVATE_KEY_FILE));
         ChainAndKey current = signer.renewIfDue(stored, node.endpoint().host(), now);
         write(
                 store,
                 before,
                 names.tlsSecretName(),
                 Map.of(
-                        NodeFiles.AUTHORITIES,
+                        NodeFiles.CA_FILE,
                         signer.certificatePem(),
-                        NodeFiles.CERTIFICATE,
+                        NodeFiles.CERTIFICATE_FILE,
                         current.chain(),
-                        NodeFiles.KEY,
+                        NodeFiles.PRIVATE_KEY_FILE,
                         current.key()));
         return current.chain();
     }

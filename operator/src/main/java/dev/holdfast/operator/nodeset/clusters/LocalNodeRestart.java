@@ -137,7 +137,7 @@ final class LocalNodeRestart {
     }
 
     private boolean withRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
-        return nodeClient.shared(
+        return nodeClient.withAdminAccess(
                 node.set(),
                 credentials,
                 shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));

@@ -162,7 +162,7 @@ final class SharedSetWatch implements AutoCloseable {
         Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusters(set));
         NodeClient.Credentials login = credentials;
         NodeSet shared =
-                nodeClient.shared(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
+                nodeClient.withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
         Set<String> names = dependencies.locks.lockNamesOn(set);
         String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_ANNOTATION, "");
         Map<String, String> notes = dependencies.locks.notesToPublish(set);

@@ -49,7 +49,7 @@ public final class ExternalCredentialsSecret {
      */
     public NodeClient.Credentials credentials() {
         return new NodeClient.Credentials(
-                value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
+                value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.CA_FILE));
     }
 
     /** The name of the Secret; empty if the set names none. */
@@ -90,9 +90,9 @@ public final class ExternalCredentialsSecret {
      * Returns the inspected nodes. For each node that rejected the login, the likely problem with the Secret is
      * prepended to its reason.
      */
-    public List<Node> explainLoginFailures(NodeClient.Inspection found) {
+    public List<Node> explainLoginFailures(NodeClient.InspectionResult found) {
         return found.nodes().stream()
-                .map(node -> found.causes().get(node.name()) == FailureCause.PASSWORD_REFUSED
+                .map(node -> found.failureCauses().get(node.name()) == FailureCause.PASSWORD_REFUSED
                         ? new Node(node.name(), node.address(), node.state(), loginFailureCause() + " (" + node.reason() + ')')
                         : node)
                 .toList();

@@ -109,7 +109,7 @@ public final class NodeBootstrap {
                     "the operator restarted during the bootstrap; each Redis node votes after its quarantine");
         }
         recordInProgress(set);
-        Optional<String> failure = nodeClient.admitFresh(set, credentials);
+        Optional<String> failure = nodeClient.bootstrap(set, credentials);
         failure.ifPresentOrElse(
                 reason -> events.warning(
                         set, "BootstrapLeftToSidecars", "", reason + "; each Redis node votes after its quarantine"),

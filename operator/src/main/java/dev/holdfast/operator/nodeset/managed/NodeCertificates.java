@@ -35,12 +35,12 @@ public final class NodeCertificates {
                 secret.filter(it -> !isCopy && NodeDependentResources.ownsSecret(set, it)).map(Tls::read);
         Map<String, String> texts = CertificateRenewal.renewIfDue(
                         Purpose.NODES,
-                        stored.map(Tls::texts).orElse(Map.of()),
+                        stored.map(Tls::pemFiles).orElse(Map.of()),
                         trusted.stream().findFirst().orElse(""),
                         names.certificateDnsNames(set.getSpec().nodes()),
                         now)
                 .toSecretData();
-        String authorities = texts.getOrDefault(NodeFiles.AUTHORITIES, "");
+        String authorities = texts.getOrDefault(NodeFiles.CA_FILE, "");
         boolean isTrusted = trusted.stream().allMatch(authorities::equals);
         Tls tls = new Tls(
                 texts,
@@ -48,7 +48,7 @@ public final class NodeCertificates {
                         .map(Tls::trustedSince)
                         // Sidecars do not use the nodes before the bootstrap, so no propagation delay is needed.
                         .orElse(NodeBootstrap.isBootstrapped(set) ? now : Instant.EPOCH));
-        Secret wanted = tls.secret(names);
+        Secret wanted = tls.toSecret(names);
         wanted.addOwnerReference(set);
         store.write(secret, wanted);
         return tls;

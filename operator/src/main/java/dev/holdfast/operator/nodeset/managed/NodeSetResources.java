@@ -69,19 +69,19 @@ public final class NodeSetResources {
 
     // These templates are shared. Copy them before making changes.
     private static final StatefulSet STATEFUL_SET_TEMPLATE =
-            Serialization.unmarshal(RedisConfiguration.manifest("redis-node.yaml"), StatefulSet.class);
+            Serialization.unmarshal(RedisConfiguration.readManifest("redis-node.yaml"), StatefulSet.class);
     private static final Service SERVICE_TEMPLATE =
-            Serialization.unmarshal(RedisConfiguration.manifest("redis-service.yaml"), Service.class);
+            Serialization.unmarshal(RedisConfiguration.readManifest("redis-service.yaml"), Service.class);
     private static final PodDisruptionBudget DISRUPTION_BUDGET_TEMPLATE =
-            Serialization.unmarshal(RedisConfiguration.manifest("redis-budget.yaml"), PodDisruptionBudget.class);
+            Serialization.unmarshal(RedisConfiguration.readManifest("redis-budget.yaml"), PodDisruptionBudget.class);
     private static final NetworkPolicy NETWORK_POLICY_TEMPLATE =
-            Serialization.unmarshal(RedisConfiguration.manifest("redis-network.yaml"), NetworkPolicy.class);
+            Serialization.unmarshal(RedisConfiguration.readManifest("redis-network.yaml"), NetworkPolicy.class);
 
     /**
      * The startup script of a node with storage. Comments are stripped, because any change to the pod template restarts
      * the nodes.
      */
-    private static final String STORAGE_SCRIPT = RedisConfiguration.manifest("redis-storage.sh")
+    private static final String STORAGE_SCRIPT = RedisConfiguration.readManifest("redis-storage.sh")
             .lines()
             .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
             .collect(Collectors.joining("\n", "", "\n"));
@@ -212,7 +212,7 @@ public final class NodeSetResources {
                         .addToLabels(spec.podLabels())
                         .addToLabels(labels)
                         .addToAnnotations(spec.podAnnotations())
-                        .addToAnnotations(CONFIG_HASH_ANNOTATION, NodeUser.hash(RedisConfiguration.text(spec) + files.fingerprint()))
+                        .addToAnnotations(CONFIG_HASH_ANNOTATION, NodeUser.hash(RedisConfiguration.render(spec) + files.fingerprint()))
                         .build());
         PodSpec pod = node.getSpec().getTemplate().getSpec();
         if (platformAssignsUserIds) {
@@ -267,8 +267,8 @@ public final class NodeSetResources {
         redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
         resources.setRequests(
-                RedisConfiguration.quantities(DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
-        resources.setLimits(RedisConfiguration.limits(spec));
+                RedisConfiguration.mergeQuantities(DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
+        resources.setLimits(RedisConfiguration.resourceLimits(spec));
         redis.setResources(resources);
         if (spec.tls() == Tls.On) {
             redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD_SECONDS);
@@ -313,10 +313,10 @@ public final class NodeSetResources {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
                 !files.hasFunctions()
-                        ? projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS)
-                        : projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
+                        ? projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
+                        : projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE, NodeFiles.FUNCTIONS_FILE));
         if (files.hasCertificate()) {
-            sources.add(projectFiles(names.tlsSecretName(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
+            sources.add(projectFiles(names.tlsSecretName(), NodeFiles.CA_FILE, NodeFiles.CERTIFICATE_FILE, NodeFiles.PRIVATE_KEY_FILE));
         }
         return sources;
     }

@@ -19,10 +19,10 @@ final class ClusterIpResolver {
      * The size limit of the ClusterIP cache, which is needed because entries of deleted sets are not removed. The least
      * recently used entry is evicted.
      */
-    private static final int MOST = 4096;
+    private static final int MAX_CACHED_HOSTS = 4096;
 
     /** The ClusterIP of each Redis host name, least recently used first. */
-    private final LinkedHashMap<String, String> clusterIps = new LinkedHashMap<>();
+    private final LinkedHashMap<String, String> clusterIpsByHost = new LinkedHashMap<>();
 
     /**
      * The resolver for managed nodes, which treats every host as a Service name. It cannot infer that from the known
@@ -35,29 +35,29 @@ final class ClusterIpResolver {
      * fallback host. On other sets, the operator would then reach a replaced node before older sidecars do, and evict
      * the next one too early; see decision 66 in docs/decisions.md.
      */
-    Endpoint addTo(Endpoint node, RedisNodeSet set) {
+    Endpoint registerEndpoint(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {
             return node;
         }
         String ip = NodeSetNames.clusterIps(set).get(node.host());
         synchronized (this) {
-            clusterIps.remove(node.host());
+            clusterIpsByHost.remove(node.host());
             if (ip != null) {
-                clusterIps.put(node.host(), ip);
+                clusterIpsByHost.put(node.host(), ip);
             }
-            if (clusterIps.size() > MOST) {
-                clusterIps.pollFirstEntry();
+            if (clusterIpsByHost.size() > MAX_CACHED_HOSTS) {
+                clusterIpsByHost.pollFirstEntry();
             }
         }
         return node.withFallback(PodContract::fallbackHost);
     }
 
     /** Returns the resolver for a managed node set, or empty for an external set, which has no known ClusterIPs. */
-    Optional<NodeResolver> of(RedisNodeSet set) {
+    Optional<NodeResolver> resolverFor(RedisNodeSet set) {
         return set.getSpec().external() != null ? Optional.empty() : Optional.of(resolver);
     }
 
     private synchronized Optional<InetAddress> clusterIp(String host) {
-        return Optional.ofNullable(clusterIps.get(host)).map(InetAddress::ofLiteral);
+        return Optional.ofNullable(clusterIpsByHost.get(host)).map(InetAddress::ofLiteral);
     }
 }

@@ -28,25 +28,25 @@ public interface NodeClient {
      * @return the reason for a failure, or empty on success; after a failure, the sidecars admit each node after its
      *     quarantine
      */
-    Optional<String> admitFresh(RedisNodeSet set, Credentials credentials);
+    Optional<String> bootstrap(RedisNodeSet set, Credentials credentials);
 
     /** Queries each Redis node for whether it is voting, quarantined or unreachable. */
-    Inspection inspect(RedisNodeSet set, Credentials credentials);
+    InspectionResult inspect(RedisNodeSet set, Credentials credentials);
 
     /**
      * Runs {@code work} with administrative access to the set's Redis nodes: their ACL users, their functions, and the
      * logical sets of namespaces.
      */
-    <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
+    <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
 
     /**
      * Reads the Redis entries of locks. Do not call it from a reconciliation thread.
      *
      * @param slots see {@link LockEntries#read}
      */
-    default NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
-        return new NodeEntries(
-                shared(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
+    default LockEntriesSnapshot readEntries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+        return new LockEntriesSnapshot(
+                withAdminAccess(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
     }
 
     /**
@@ -69,7 +69,7 @@ public interface NodeClient {
      * the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new external
      * set starts that way. Never blocks.
      */
-    default long clockRecoveries() {
+    default long clockBasedRecoveryCount() {
         return 0;
     }
 
@@ -77,9 +77,9 @@ public interface NodeClient {
      * The result of querying the Redis nodes of a set.
      *
      * @param nodes the state of each node, in the order of the set
-     * @param causes the classified reason why a node does not vote, by node name; most failures have no entry
+     * @param failureCauses the classified reason why a node does not vote, by node name; most failures have no entry
      */
-    record Inspection(List<Node> nodes, Map<String, FailureCause> causes) {}
+    record InspectionResult(List<Node> nodes, Map<String, FailureCause> failureCauses) {}
 
     /**
      * The operator's credentials for the Redis nodes of a set.
@@ -101,35 +101,35 @@ public interface NodeClient {
     /**
      * Runs a blocking call without the caller's concurrency permit, so that other reconciliations can run meanwhile.
      */
-    interface Yielding {
-        <T> T whileOthersGoOn(Supplier<T> waiting);
+    interface PermitReleaser {
+        <T> T withoutPermit(Supplier<T> waiting);
     }
 
     /**
      * A decorator that gives up the reconciliation's concurrency permit during each blocking call, so that an
      * unresponsive Redis node delays only its own node set.
      */
-    record YieldingClient(NodeClient nodes, Yielding patience) implements NodeClient {
+    record PermitReleasingClient(NodeClient delegate, PermitReleaser permitReleaser) implements NodeClient {
 
         @Override
-        public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {
-            return patience.whileOthersGoOn(() -> nodes.admitFresh(set, credentials));
+        public Optional<String> bootstrap(RedisNodeSet set, Credentials credentials) {
+            return permitReleaser.withoutPermit(() -> delegate.bootstrap(set, credentials));
         }
 
         @Override
-        public Inspection inspect(RedisNodeSet set, Credentials credentials) {
-            return patience.whileOthersGoOn(() -> nodes.inspect(set, credentials));
+        public InspectionResult inspect(RedisNodeSet set, Credentials credentials) {
+            return permitReleaser.withoutPermit(() -> delegate.inspect(set, credentials));
         }
 
         @Override
-        public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-            return patience.whileOthersGoOn(() -> nodes.shared(set, operator, work));
+        public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
+            return permitReleaser.withoutPermit(() -> delegate.withAdminAccess(set, operator, work));
         }
 
         /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
         @Override
-        public NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
-            return nodes.entries(set, operator, slots);
+        public LockEntriesSnapshot readEntries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+            return delegate.readEntries(set, operator, slots);
         }
 
         @Override
@@ -138,12 +138,12 @@ public interface NodeClient {
                 Set<String> uids,
                 Function<String, Optional<EarlyAdmission>> early,
                 Credentials credentials) {
-            return nodes.watchQuarantine(set, uids, early, credentials);
+            return delegate.watchQuarantine(set, uids, early, credentials);
         }
 
         @Override
-        public long clockRecoveries() {
-            return nodes.clockRecoveries();
+        public long clockBasedRecoveryCount() {
+            return delegate.clockBasedRecoveryCount();
         }
     }
 }

@@ -21,24 +21,24 @@ import java.util.TreeMap;
  * The ACL users, functions and certificates that a set's Redis nodes load at startup. The Secret that stores them is
  * the source of truth for the users.
  *
- * @param password the password of the operator's own ACL user
+ * @param operatorPassword the password of the operator's own ACL user
  * @param users all other ACL users
  * @param functions the file with the nodes' functions, in Base64; empty if sidecars send scripts
  * @param tls the CA and the nodes' certificate, if the nodes use TLS
  */
-public record NodeFiles(String password, List<NodeUser> users, String functions, Optional<Tls> tls) {
+public record NodeFiles(String operatorPassword, List<NodeUser> users, String functions, Optional<Tls> tls) {
 
-    public static final String AUTHORITIES = SidecarFiles.NODE_AUTHORITY;
-    public static final String USERS = "users.acl";
-    public static final String FUNCTIONS = "functions.rdb";
-    public static final String CERTIFICATE = "tls.crt";
-    public static final String KEY = "tls.key";
+    public static final String CA_FILE = SidecarFiles.NODE_AUTHORITY;
+    public static final String ACL_FILE = "users.acl";
+    public static final String FUNCTIONS_FILE = "functions.rdb";
+    public static final String CERTIFICATE_FILE = "tls.crt";
+    public static final String PRIVATE_KEY_FILE = "tls.key";
 
     /** The Secret key of the operator's password. Redis pods do not mount this key. */
-    private static final String PASSWORD = "operator-password";
+    private static final String OPERATOR_PASSWORD_KEY = "operator-password";
 
-    private static final String OPERATOR = "operator";
-    private static final String TRUSTED_SINCE = "holdfast.dev/trusted-since";
+    private static final String OPERATOR_USERNAME = "operator";
+    private static final String TRUSTED_SINCE_ANNOTATION = "holdfast.dev/trusted-since";
     private static final int PASSWORD_BYTES = 32;
 
     public NodeFiles {
@@ -48,28 +48,28 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     /**
      * The TLS certificates and private keys of a node set.
      *
-     * @param texts the PEM contents by file name: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
+     * @param pemFiles the PEM contents by file name: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
      * @param trustedSince since when the Secrets of all sidecars have contained these CAs
      */
-    public record Tls(Map<String, String> texts, Instant trustedSince) {
+    public record Tls(Map<String, String> pemFiles, Instant trustedSince) {
         public Tls {
-            texts = Map.copyOf(texts);
+            pemFiles = Map.copyOf(pemFiles);
         }
 
-        public String authorities() {
-            return texts.getOrDefault(AUTHORITIES, "");
+        public String caBundle() {
+            return pemFiles.getOrDefault(CA_FILE, "");
         }
 
         public static Tls read(Secret secret) {
-            Map<String, String> texts = new TreeMap<>();
-            secret.getData().keySet().forEach(key -> texts.put(key, SecretStore.decodedValue(secret, key)));
-            return new Tls(texts, SecretStore.instantAnnotation(secret, TRUSTED_SINCE).orElse(Instant.EPOCH));
+            Map<String, String> pemFiles = new TreeMap<>();
+            secret.getData().keySet().forEach(key -> pemFiles.put(key, SecretStore.decodedValue(secret, key)));
+            return new Tls(pemFiles, SecretStore.instantAnnotation(secret, TRUSTED_SINCE_ANNOTATION).orElse(Instant.EPOCH));
         }
 
-        public Secret secret(NodeSetNames names) {
-            return SecretStore.secretBuilder(names.setName(), names.namespace(), names.tlsSecretName(), texts)
+        public Secret toSecret(NodeSetNames names) {
+            return SecretStore.secretBuilder(names.setName(), names.namespace(), names.tlsSecretName(), pemFiles)
                     .editMetadata()
-                    .addToAnnotations(TRUSTED_SINCE, trustedSince.toString())
+                    .addToAnnotations(TRUSTED_SINCE_ANNOTATION, trustedSince.toString())
                     .endMetadata()
                     .build();
         }
@@ -87,62 +87,62 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
      */
     public static NodeFiles read(Optional<Secret> nodes) {
         String password =
-                nodes.map(secret -> SecretStore.decodedValue(secret, PASSWORD)).orElse("");
+                nodes.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY)).orElse("");
         List<NodeUser> users =
-                nodes.map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, USERS))).orElse(List.of()).stream()
+                nodes.map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, ACL_FILE))).orElse(List.of()).stream()
                         .filter(user -> user.rights() != Rights.EVERYTHING)
                         .toList();
         String functions =
-                nodes.map(Secret::getData).map(data -> data.get(FUNCTIONS)).orElse("");
+                nodes.map(Secret::getData).map(data -> data.get(FUNCTIONS_FILE)).orElse("");
         return new NodeFiles(password.isEmpty() ? newPassword() : password, users, functions, Optional.empty());
     }
 
     /** Whether the Secret still has the operator's password and the ACL file. False if someone has emptied it. */
-    public static boolean isIntact(Secret nodes) {
-        return nodes.getData().keySet().containsAll(List.of(PASSWORD, USERS));
+    public static boolean hasRequiredKeys(Secret nodes) {
+        return nodes.getData().keySet().containsAll(List.of(OPERATOR_PASSWORD_KEY, ACL_FILE));
     }
 
     /** Returns a copy with the given users and functions. */
-    public NodeFiles with(List<NodeUser> otherUsers, String otherFunctions) {
-        return new NodeFiles(password, otherUsers, otherFunctions, tls);
+    public NodeFiles withUsersAndFunctions(List<NodeUser> otherUsers, String otherFunctions) {
+        return new NodeFiles(operatorPassword, otherUsers, otherFunctions, tls);
     }
 
     /** Builds the Secret that the Redis pods mount. */
-    public Secret nodes(RedisNodeSet set) {
+    public Secret toSecret(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
         SecretBuilder secret = SecretStore.secretBuilder(
                 names.setName(),
                 names.namespace(),
                 names.nodeFilesSecretName(),
                 Map.of(
-                        PASSWORD,
-                        password,
-                        USERS,
+                        OPERATOR_PASSWORD_KEY,
+                        operatorPassword,
+                        ACL_FILE,
                         NodeUser.file(allUsers()),
-                        RedisConfiguration.FILE,
-                        RedisConfiguration.text(set.getSpec())));
+                        RedisConfiguration.FILE_NAME,
+                        RedisConfiguration.render(set.getSpec())));
         if (!functions.isEmpty()) {
-            secret.addToData(FUNCTIONS, functions);
+            secret.addToData(FUNCTIONS_FILE, functions);
         }
         // Keep a copy of the CA in case the certificate Secret is lost. Redis does not read it.
-        tls.ifPresent(files -> secret.addToData(AUTHORITIES, SecretStore.encodeBase64(files.authorities())));
+        tls.ifPresent(files -> secret.addToData(CA_FILE, SecretStore.encodeBase64(files.caBundle())));
         return secret.build();
     }
 
     public List<NodeUser> allUsers() {
         List<NodeUser> all = new ArrayList<>(users);
-        all.addFirst(operator());
+        all.addFirst(operatorUser());
         return all;
     }
 
-    private NodeUser operator() {
-        return new NodeUser(OPERATOR, Rights.EVERYTHING, "", List.of(NodeUser.hash(password)));
+    private NodeUser operatorUser() {
+        return new NodeUser(OPERATOR_USERNAME, Rights.EVERYTHING, "", List.of(NodeUser.hash(operatorPassword)));
     }
 
     /** Returns the operator's credentials for the Redis nodes. */
     public NodeClient.Credentials credentials() {
         return new NodeClient.Credentials(
-                OPERATOR, password, tls.map(Tls::authorities).orElse(""));
+                OPERATOR_USERNAME, operatorPassword, tls.map(Tls::caBundle).orElse(""));
     }
 
     /**
@@ -151,7 +151,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
      */
     public static NodeClient.Credentials credentials(Secret nodes) {
         return new NodeClient.Credentials(
-                OPERATOR, SecretStore.decodedValue(nodes, PASSWORD), SecretStore.decodedValue(nodes, AUTHORITIES));
+                OPERATOR_USERNAME, SecretStore.decodedValue(nodes, OPERATOR_PASSWORD_KEY), SecretStore.decodedValue(nodes, CA_FILE));
     }
 
     /**
@@ -160,7 +160,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
      */
     public String fingerprint() {
         return NodeUser.hash(
-                password + tls.map(files -> files.texts().get(CERTIFICATE)).orElse(""));
+                operatorPassword + tls.map(files -> files.pemFiles().get(CERTIFICATE_FILE)).orElse(""));
     }
 
     public static String newPassword() {

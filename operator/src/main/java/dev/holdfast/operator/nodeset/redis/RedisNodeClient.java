@@ -36,27 +36,27 @@ import java.util.function.Supplier;
  */
 public final class RedisNodeClient implements NodeClient, AutoCloseable {
 
-    private static final String NO_AUTHORITY =
+    private static final String MISSING_CA_MESSAGE =
             "TLS is enabled, and there is no ca.crt in the Secret with the credentials";
 
     /**
      * The limit on the combined length of username, password and CA. Users supply these for external nodes, and the
      * operator keeps them in memory for a while.
      */
-    private static final int LONGEST_CREDENTIALS = 256 << 10;
+    private static final int MAX_CREDENTIALS_CHARS = 256 << 10;
 
     /**
      * The length at which a node's failure reason is truncated. A script error may include data that is stored on the
      * node.
      */
-    private static final int LONGEST_REASON = 400;
+    private static final int MAX_REASON_CHARS = 400;
 
-    private final Function<String, Endpoint> endpoints;
+    private final Function<String, Endpoint> endpointParser;
     private final ClusterIpResolver resolver = new ClusterIpResolver();
     /** The quarantine monitor of each node set. */
-    private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
+    private final Map<MonitorKey, SharedQuarantine> quarantineMonitors = new HashMap<>();
 
-    private final LongAdder clockRecoveries = new LongAdder();
+    private final LongAdder clockBasedRecoveries = new LongAdder();
 
     /** Creates a client that connects to the addresses in each node set. */
     public RedisNodeClient() {
@@ -66,16 +66,16 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     /**
      * Creates a client with a custom mapping from addresses to endpoints.
      *
-     * @param endpoints returns the endpoint for the address of a node
+     * @param endpointParser returns the endpoint for the address of a node
      */
-    public RedisNodeClient(Function<String, Endpoint> endpoints) {
-        this.endpoints = endpoints;
+    public RedisNodeClient(Function<String, Endpoint> endpointParser) {
+        this.endpointParser = endpointParser;
     }
 
     @Override
-    public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {
+    public Optional<String> bootstrap(RedisNodeSet set, Credentials credentials) {
         try {
-            NodeSetAdmin.create(nodeSet(set, credentials), resolver.of(set));
+            NodeSetAdmin.create(toEngineNodeSet(set, credentials), resolver.resolverFor(set));
             return Optional.empty();
         } catch (UnusableNodeException e) {
             return Optional.of(String.valueOf(e.getMessage()));
@@ -83,33 +83,33 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     @Override
-    public Inspection inspect(RedisNodeSet set, Credentials credentials) {
+    public InspectionResult inspect(RedisNodeSet set, Credentials credentials) {
         List<String> addresses = NodeSetNames.addresses(set);
-        List<Finding> seen = mistake(set, credentials)
+        List<Finding> seen = configurationError(set, credentials)
                 .map(reason -> addresses.stream()
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
                         .map(status -> new Finding(status, Optional.empty()))
                         .toList())
-                .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials), resolver.of(set)));
+                .orElseGet(() -> NodeSetAdmin.inspect(toEngineNodeSet(set, credentials), resolver.resolverFor(set)));
         List<Node> nodes = new ArrayList<>();
         Map<String, FailureCause> causes = new HashMap<>();
-        for (int slot = 0; slot < seen.size(); slot++) {
-            String name = NodeSetNames.nodeDisplayName(set, slot);
-            nodes.add(node(name, addresses.get(slot), seen.get(slot).status()));
-            seen.get(slot).cause().ifPresent(cause -> causes.put(name, cause));
+        for (int nodeIndex = 0; nodeIndex < seen.size(); nodeIndex++) {
+            String name = NodeSetNames.nodeDisplayName(set, nodeIndex);
+            nodes.add(toNodeStatus(name, addresses.get(nodeIndex), seen.get(nodeIndex).status()));
+            seen.get(nodeIndex).cause().ifPresent(cause -> causes.put(name, cause));
         }
-        return new Inspection(List.copyOf(nodes), Map.copyOf(causes));
+        return new InspectionResult(List.copyOf(nodes), Map.copyOf(causes));
     }
 
     /** Returns a configuration error that would make every connection attempt fail, if there is one. */
-    private static Optional<String> mistake(RedisNodeSet set, Credentials credentials) {
+    private static Optional<String> configurationError(RedisNodeSet set, Credentials credentials) {
         if (NodeSetNames.usesTls(set) && credentials.certificateAuthority().isEmpty()) {
-            return Optional.of(NO_AUTHORITY);
+            return Optional.of(MISSING_CA_MESSAGE);
         }
         int length = credentials.user().length()
                 + credentials.password().length()
                 + credentials.certificateAuthority().length();
-        if (length > LONGEST_CREDENTIALS) {
+        if (length > MAX_CREDENTIALS_CHARS) {
             return Optional.of(
                     "the credentials are larger than 256 KiB; put only the CA of the Redis nodes into ca.crt");
         }
@@ -121,11 +121,11 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         }
     }
 
-    private static Node node(String name, String address, NodeStatus seen) {
+    private static Node toNodeStatus(String name, String address, NodeStatus seen) {
         return switch (seen.state()) {
             case VOTING -> new Node(name, address, State.Voting, null);
-            case QUARANTINED -> new Node(name, address, State.Quarantined, reason(seen));
-            case UNREACHABLE -> new Node(name, address, State.Unreachable, reason(seen));
+            case QUARANTINED -> new Node(name, address, State.Quarantined, truncatedReason(seen));
+            case UNREACHABLE -> new Node(name, address, State.Unreachable, truncatedReason(seen));
         };
     }
 
@@ -133,16 +133,16 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
      * Returns the node's failure reason, truncated at a code point boundary. With a split surrogate pair, the status
      * that the API server stores would differ from the one that the operator compares it with.
      */
-    private static String reason(NodeStatus seen) {
+    private static String truncatedReason(NodeStatus seen) {
         String text = seen.reason();
-        return text.codePointCount(0, text.length()) > LONGEST_REASON
-                ? text.substring(0, text.offsetByCodePoints(0, LONGEST_REASON)) + '…'
+        return text.codePointCount(0, text.length()) > MAX_REASON_CHARS
+                ? text.substring(0, text.offsetByCodePoints(0, MAX_REASON_CHARS)) + '…'
                 : text;
     }
 
     @Override
-    public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-        return work.apply(new SharedNodes(nodeSet(set, operator), resolver.of(set)));
+    public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
+        return work.apply(new SharedNodes(toEngineNodeSet(set, operator), resolver.resolverFor(set)));
     }
 
     @Override
@@ -151,9 +151,9 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
             Set<String> uids,
             Function<String, Optional<EarlyAdmission>> early,
             Credentials credentials) {
-        synchronized (watched) {
-            Reached nodes = new Reached(set.getMetadata().getUid(), NodeSetNames.addresses(set), credentials);
-            watched.entrySet().removeIf(entry -> {
+        synchronized (quarantineMonitors) {
+            MonitorKey nodes = new MonitorKey(set.getMetadata().getUid(), NodeSetNames.addresses(set), credentials);
+            quarantineMonitors.entrySet().removeIf(entry -> {
                 boolean isOutdated = entry.getKey().uid().equals(nodes.uid())
                         && !entry.getKey().equals(nodes);
                 if (isOutdated) {
@@ -162,34 +162,34 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 }
                 return isOutdated || entry.getValue().isIdle();
             });
-            return uids.isEmpty() && !watched.containsKey(nodes)
+            return uids.isEmpty() && !quarantineMonitors.containsKey(nodes)
                     ? Map.of()
-                    : watched.computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
+                    : quarantineMonitors.computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
                             .watch(uids, early);
         }
     }
 
     private SharedQuarantine newQuarantine(RedisNodeSet set, Credentials credentials) {
-        IntConsumer count = set.getSpec().external() == null ? clockRecoveries::add : _ -> {};
-        return new SharedQuarantine(nodeSet(set, credentials), resolver.of(set), count);
+        IntConsumer count = set.getSpec().external() == null ? clockBasedRecoveries::add : _ -> {};
+        return new SharedQuarantine(toEngineNodeSet(set, credentials), resolver.resolverFor(set), count);
     }
 
     @Override
-    public long clockRecoveries() {
-        return clockRecoveries.sum();
+    public long clockBasedRecoveryCount() {
+        return clockBasedRecoveries.sum();
     }
 
     /** The key of a quarantine monitor. If a set's addresses or credentials change, its monitor is replaced. */
-    private record Reached(String uid, List<String> addresses, Credentials credentials) {}
+    private record MonitorKey(String uid, List<String> addresses, Credentials credentials) {}
 
     @Override
     public void close() {
-        synchronized (watched) {
-            watched.values().forEach(SharedQuarantine::close);
+        synchronized (quarantineMonitors) {
+            quarantineMonitors.values().forEach(SharedQuarantine::close);
         }
     }
 
-    private NodeSet nodeSet(RedisNodeSet set, Credentials credentials) {
+    private NodeSet toEngineNodeSet(RedisNodeSet set, Credentials credentials) {
         Optional<NodeSet.Credentials> login = credentials.password().isEmpty()
                 ? Optional.empty()
                 : Optional.of(new NodeSet.Credentials(
@@ -201,8 +201,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 set.getMetadata().getName(),
                 NodeSetNames.uid(set),
                 NodeSetNames.addresses(set).stream()
-                        .map(endpoints)
-                        .map(node -> resolver.addTo(node, set))
+                        .map(endpointParser)
+                        .map(node -> resolver.registerEndpoint(node, set))
                         .toList(),
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),

@@ -111,7 +111,7 @@ class ExternalCredentialsSecretTest {
         Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time");
 
         assertThat(new ExternalCredentialsSecret("login", Optional.empty())
-                        .explainLoginFailures(new NodeClient.Inspection(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
+                        .explainLoginFailures(new NodeClient.InspectionResult(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
                 .containsExactly(silent);
     }
 }

@@ -41,7 +41,7 @@ class NodeStorageTest {
     private static final String PASSWORD = "operator's";
     private static final String KEY = "lease";
     private static final String CONFIGURATION =
-            RedisConfiguration.text(Serialization.unmarshal("storage: {size: 64Mi}", RedisNodeSetSpec.class));
+            RedisConfiguration.render(Serialization.unmarshal("storage: {size: 64Mi}", RedisNodeSetSpec.class));
 
     private Path redis6;
     private Path redis;

@@ -110,7 +110,7 @@ class NodeTemplateTest {
                 .isEqualTo(before.getContainers().getFirst().getCommand());
         assertThat(now.getTopologySpreadConstraints()).isEqualTo(before.getTopologySpreadConstraints());
         assertThat(now.getAffinity()).isEqualTo(before.getAffinity());
-        assertThat(RedisConfiguration.text(
+        assertThat(RedisConfiguration.render(
                         version.object(RedisNodeSet.class, "cluster").getSpec()))
                 .isEqualTo(SecretStore.decodedValue(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
     }

@@ -23,7 +23,7 @@ class NodeFilesTest {
 
         NodeFiles files = NodeFiles.read(Optional.of(stored));
 
-        assertThat(files.password()).isEqualTo("fixture-password-3");
+        assertThat(files.operatorPassword()).isEqualTo("fixture-password-3");
         assertThat(files.users()).singleElement().satisfies(user -> {
             assertThat(user.name()).isEqualTo("holdfast");
             assertThat(user.uid()).isEqualTo(uid);
@@ -43,7 +43,7 @@ class NodeFilesTest {
 
         NodeFiles files = NodeFiles.read(Optional.of(stored));
 
-        assertThat(files.password()).isEqualTo(password);
+        assertThat(files.operatorPassword()).isEqualTo(password);
         assertThat(files.users()).singleElement().satisfies(user -> {
             assertThat(user.name()).isEqualTo("ns:fresh");
             assertThat(user.passwordHashes()).containsExactly(NodeUser.hash("fixture-password-1"));

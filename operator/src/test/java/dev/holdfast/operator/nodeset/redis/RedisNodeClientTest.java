@@ -104,7 +104,7 @@ class RedisNodeClientTest {
     private static Map<String, byte[]> files(RedisNodeSet set, NodeFiles secrets) {
         Map<String, byte[]> files = new HashMap<>();
         Stream<Secret> all = Stream.concat(
-                Stream.of(secrets.nodes(set)), secrets.tls().stream().map(tls -> tls.secret(NodeSetNames.of(set))));
+                Stream.of(secrets.toSecret(set)), secrets.tls().stream().map(tls -> tls.toSecret(NodeSetNames.of(set))));
         all.forEach(secret ->
                 List.of("redis.conf", "users.acl", "functions.rdb", "ca.crt", "tls.crt", "tls.key").stream()
                         .filter(secret.getData()::containsKey)
@@ -136,7 +136,7 @@ class RedisNodeClientTest {
         return new Credentials(
                 SIDECAR.user(),
                 password,
-                secrets.tls().map(NodeFiles.Tls::authorities).orElse(""));
+                secrets.tls().map(NodeFiles.Tls::caBundle).orElse(""));
     }
 
     private static Node inspect(RedisNodeClient nodes, RedisNodeSet set, Credentials credentials) {
@@ -160,7 +160,7 @@ class RedisNodeClientTest {
                                 .as(node.log())
                                 .isEqualTo(State.Quarantined));
 
-                assertThat(nodes.admitFresh(set, operator)).isEmpty();
+                assertThat(nodes.bootstrap(set, operator)).isEmpty();
 
                 assertThat(inspect(nodes, set, sidecar(secrets, SIDECAR.password()))
                                 .state())
@@ -168,7 +168,7 @@ class RedisNodeClientTest {
                 Node refused = inspect(nodes, set, sidecar(secrets, "wrong"));
                 assertThat(refused.state()).isEqualTo(State.Unreachable);
                 assertThat(refused.reason()).doesNotContain("wrong");
-                assertThat(nodes.admitFresh(set, operator).orElse(""))
+                assertThat(nodes.bootstrap(set, operator).orElse(""))
                         .contains("the server has been a Redis node of a set before");
             }
         }
@@ -183,7 +183,7 @@ class RedisNodeClientTest {
         Map<String, byte[]> files = files(set, secrets);
         try (ConfiguredRedis node = new ConfiguredRedis(server, files);
                 RedisNodeClient nodes = reaching(node)) {
-            await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
+            await().atMost(SOON).until(() -> nodes.bootstrap(set, login).isEmpty());
 
             node.replace(files);
 
@@ -195,9 +195,9 @@ class RedisNodeClientTest {
 
             // No other node can be read. The recovery counts once, however long the set stays watched.
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
-            assertThat(nodes.clockRecoveries()).isEqualTo(1);
+            assertThat(nodes.clockBasedRecoveryCount()).isEqualTo(1);
             nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), login);
-            assertThat(nodes.clockRecoveries()).isEqualTo(1);
+            assertThat(nodes.clockBasedRecoveryCount()).isEqualTo(1);
         }
     }
 
@@ -219,9 +219,9 @@ class RedisNodeClientTest {
 
             servers.address(0)
                     .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
-            NodeClient.Inspection found = nodes.inspect(set, Credentials.NONE);
+            NodeClient.InspectionResult found = nodes.inspect(set, Credentials.NONE);
             Node several = found.nodes().getFirst();
-            assertThat(found.causes()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);
+            assertThat(found.failureCauses()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);
             assertThat(several.state()).isEqualTo(State.Quarantined);
             assertThat(several.reason()).startsWith("its address leads to several servers");
         }
@@ -239,7 +239,7 @@ class RedisNodeClientTest {
                 RedisNodeClient nodes = reaching(node)) {
             await().atMost(SOON).pollInterval(QUARANTINE).until(() -> {
                 nodes.watchQuarantine(set, uids, _ -> Optional.empty(), login);
-                return nodes.shared(set, login, it -> it.voting(uids))
+                return nodes.withAdminAccess(set, login, it -> it.voting(uids))
                         .equals(List.of(new SharedNodes.Outcome.Done<>(uids)));
             });
         }
@@ -256,7 +256,7 @@ class RedisNodeClientTest {
         Credentials login = secrets.credentials();
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
                 RedisNodeClient nodes = reaching(node)) {
-            await().atMost(SOON).until(() -> nodes.admitFresh(set, login).isEmpty());
+            await().atMost(SOON).until(() -> nodes.bootstrap(set, login).isEmpty());
 
             node.restart();
 
@@ -277,12 +277,12 @@ class RedisNodeClientTest {
         RedisNodeSet set = set(Tls.Off, Optional.empty(), QUARANTINE, new Storage("64Mi", null));
         NodeFiles secrets = secrets(set, Tls.Off);
         String functions = Base64.getEncoder().encodeToString(Functions.file(new byte[0]));
-        try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets.with(secrets.users(), functions)))) {
-            await().atMost(SOON).until(() -> functions(node, secrets.password()) == 1);
+        try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets.withUsersAndFunctions(secrets.users(), functions)))) {
+            await().atMost(SOON).until(() -> functions(node, secrets.operatorPassword()) == 1);
 
             node.restart();
 
-            await().atMost(SOON).until(() -> functions(node, secrets.password()) == 1);
+            await().atMost(SOON).until(() -> functions(node, secrets.operatorPassword()) == 1);
         }
     }
 
@@ -310,7 +310,7 @@ class RedisNodeClientTest {
 
             assertThat(node.state()).isEqualTo(State.Unreachable);
             assertThat(node.reason()).startsWith(reason);
-            assertThat(nodes.admitFresh(set, Credentials.NONE).orElse("")).contains(reason);
+            assertThat(nodes.bootstrap(set, Credentials.NONE).orElse("")).contains(reason);
         }
     }
 

@@ -7,16 +7,16 @@ import java.util.Optional;
  * A snapshot of the Redis entries of some locks on one node set. It wraps the engine's type for packages that do not
  * depend on the engine. Immutable.
  */
-public final class NodeEntries {
+public final class LockEntriesSnapshot {
 
     private final LockEntries entries;
 
-    NodeEntries(LockEntries entries) {
+    LockEntriesSnapshot(LockEntries entries) {
         this.entries = entries;
     }
 
     /** The state of one lock's slots or shards, according to a quorum of voting nodes. */
-    public interface OfLock {
+    public interface LockSlots {
 
         /** Whether the pod's term with this fencing token has ended. See {@link LockEntries#hasEnded}. */
         boolean hasEnded(int slot, String pod, long token);
@@ -29,20 +29,20 @@ public final class NodeEntries {
      * A lease that is stored on a quorum of Redis nodes.
      *
      * @param holder the pod name, or {@code pod.cluster} on a multi-cluster node set
-     * @param operation a sequence number that increases with each renewal
+     * @param renewalSequence a sequence number that increases with each renewal
      */
-    public record StoredLease(String holder, long operation) {}
+    public record StoredLease(String holder, long renewalSequence) {}
 
     /**
      * Returns the entries of one lock, or empty if its set has no quorum.
      *
      * @param uid the UID of the node set itself, or of a logical set on its nodes
      */
-    public Optional<OfLock> of(String uid, String lock) {
+    public Optional<LockSlots> forLock(String uid, String lock) {
         if (!entries.hasQuorum(uid)) {
             return Optional.empty();
         }
-        return Optional.of(new OfLock() {
+        return Optional.of(new LockSlots() {
             @Override
             public boolean hasEnded(int slot, String pod, long token) {
                 return entries.hasEnded(uid, lock, slot, pod, token);

@@ -24,81 +24,81 @@ import java.util.stream.Collectors;
  * releasing the leases of terminated pods, marking holders as unreachable, and reading lock entries. Calls block on
  * Redis unless stated otherwise. Thread-safe.
  */
-public final class NodeBars {
+public final class LockAdmin {
 
-    private final NodeClient nodes;
+    private final NodeClient nodeClient;
     private final Function<RedisNodeSet, NodeClient.Credentials> credentials;
     private final Environment environment = new SystemEnvironment();
 
-    public NodeBars(NodeClient nodes, Function<RedisNodeSet, NodeClient.Credentials> credentials) {
-        this.nodes = nodes;
+    public LockAdmin(NodeClient nodes, Function<RedisNodeSet, NodeClient.Credentials> credentials) {
+        this.nodeClient = nodes;
         this.credentials = credentials;
     }
 
     /**
      * The state of a lock on the Redis nodes after an attempt to pause it.
      *
-     * @param isBarred whether the lock is fully paused: no pod holds a slot or can acquire one
+     * @param isPaused whether the lock is fully paused: no pod holds a slot or can acquire one
      * @param hasQuorum whether a quorum of nodes responded and votes
-     * @param greatestToken if the lock is paused, an upper limit for the fencing tokens of all its holders on these
+     * @param maxFencingToken if the lock is paused, an upper limit for the fencing tokens of all its holders on these
      *     nodes
      * @param leases the leases that may still be valid
-     * @param faults a readable explanation for each node that did not count
+     * @param nodeErrors a readable explanation for each node that did not count
      */
-    public record Finding(
-            boolean isBarred, boolean hasQuorum, long greatestToken, List<RunningLease> leases, List<String> faults) {}
+    public record PauseState(
+            boolean isPaused, boolean hasQuorum, long maxFencingToken, List<ActiveLease> leases, List<String> nodeErrors) {}
 
     /**
      * A lease that may still be valid.
      *
      * @param pod the holder's pod name, or {@code pod.cluster} for a pod of another cluster
-     * @param isDisplaced whether the Redis nodes refuse to renew the lease
+     * @param isRenewalBlocked whether the Redis nodes refuse to renew the lease
      */
-    public record RunningLease(String pod, long token, boolean isDisplaced) {}
+    public record ActiveLease(String pod, long token, boolean isRenewalBlocked) {}
 
     /**
      * Pauses one lock by setting pause markers on its slots. Not thread-safe, because it tracks how long it has
      * observed each lease.
      */
-    public final class Bar {
+    public final class LockPauser {
         private final LockBar bar;
 
-        private Bar(LockBar bar) {
+        private LockPauser(LockBar bar) {
             this.bar = bar;
         }
 
         /**
          * Sets pause markers on the slots that are free, and returns the resulting state.
          *
-         * @param told the nodes as given in the lock file: the set itself, or a logical set on its nodes
+         * @param lockNodes the nodes as given in the lock file: the set itself, or a logical set on its nodes
          * @param displaced the pods of this cluster whose leases the nodes must no longer renew
          * @param watchFor how long to wait for releases
          */
-        public Finding advance(RedisNodeSet set, LockFile.Nodes told, Set<String> displaced, Duration watchFor) {
+        public PauseState pauseFreeSlots(RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> displaced, Duration watchFor) {
             // Displace only this cluster's pods. Only a pod's own operator knows whether it would keep working without
             // the lock.
-            Set<String> holders = told.sharing()
+            Set<String> holders = lockNodes.sharing()
                     .map(sharing -> displaced.stream()
                             .map(pod -> Sharing.holder(pod, sharing.cluster()))
                             .collect(Collectors.toSet()))
                     .orElse(displaced);
             LockBar.Survey survey;
             try {
-                survey = nodes.shared(
+                survey = nodeClient.withAdminAccess(
                         set,
                         credentials.apply(set),
-                        it -> bar.advance(nodesOf(it, told), it.resolver(), holders::contains, watchFor));
+                        it -> bar.advance(toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, watchFor));
             } catch (IllegalArgumentException e) {
                 // A set that was stored earlier may have an address that the current CRD would reject.
-                return new Finding(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
+                return new PauseState(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
             }
-            return new Finding(
+            return new PauseState(
                     survey.isBarred(),
                     survey.faults().size() <= NodeSetNames.addresses(set).size() / 2,
                     survey.greatestToken(),
                     survey.leases().stream()
-                            .map(lease -> new RunningLease(
-                                    told.sharing()
+                            .map(lease -> new ActiveLease(
+                                    lockNodes.sharing()
                                             .map(sharing -> sharing.shortName(lease.holder()))
                                             .orElse(lease.holder()),
                                     lease.token(),
@@ -108,15 +108,15 @@ public final class NodeBars {
         }
     }
 
-    private static NodeSet nodesOf(SharedNodes nodes, LockFile.Nodes told) {
-        NodeSet set = nodes.set(told.uid());
-        return told.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
+    private static NodeSet toEngineNodeSet(SharedNodes nodes, LockFile.Nodes lockNodes) {
+        NodeSet set = nodes.set(lockNodes.uid());
+        return lockNodes.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
     }
 
     /** Creates the object that pauses a lock. This call does not access Redis. */
-    public Bar of(String lock, boolean hasShards) {
+    public LockPauser newPauser(String lock, boolean hasShards) {
         String successor = PodContract.SUSPENDING_SUCCESSOR;
-        return new Bar(
+        return new LockPauser(
                 hasShards ? LockBar.ofShards(lock, successor, environment) : new LockBar(lock, successor, environment));
     }
 
@@ -125,10 +125,10 @@ public final class NodeBars {
      * {@code lockDelay}, because a query of the old pod may rely on a validity that its sidecar could not wait out.
      * Runs asynchronously, so that an unresponsive Redis node does not delay updating the Service for the next holder.
      */
-    public void release(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Map<Integer, Long> tokens) {
-        String holder = holder(told, pod);
-        SharedNodes shared = nodes.shared(set, credentials.apply(set), Function.identity());
-        NodeSet on = nodesOf(shared, told);
+    public void releaseLeasesAsync(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> tokens) {
+        String holder = holderName(lockNodes, pod);
+        SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
+        NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("release-ended")
                 .start(() -> EndedLeases.release(on, shared.resolver(), lock, holder, tokens, true));
@@ -138,30 +138,30 @@ public final class NodeBars {
      * Marks a lock's holder as unreachable; see {@link UnreachableHolder#mark}. Runs asynchronously, because one of the
      * Redis nodes is often unreachable along with the pod.
      */
-    public void markUnreachable(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Duration stays) {
-        SharedNodes shared = nodes.shared(set, credentials.apply(set), Function.identity());
-        NodeSet on = nodesOf(shared, told);
+    public void markUnreachable(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
+        SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
+        NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("mark-unreachable")
-                .start(() -> UnreachableHolder.mark(on, shared.resolver(), lock, holder(told, pod), stays));
+                .start(() -> UnreachableHolder.mark(on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
     }
 
-    private static String holder(LockFile.Nodes told, String pod) {
-        return told.sharing()
+    private static String holderName(LockFile.Nodes lockNodes, String pod) {
+        return lockNodes.sharing()
                 .map(sharing -> Sharing.holder(pod, sharing.cluster()))
                 .orElse(pod);
     }
 
-    /** Reads the Redis entries of locks. See {@link NodeClient#entries}. */
-    public NodeEntries entries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
-        return nodes.entries(set, credentials.apply(set), slots);
+    /** Reads the Redis entries of locks. See {@link NodeClient#readEntries}. */
+    public LockEntriesSnapshot readEntries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
+        return nodeClient.readEntries(set, credentials.apply(set), slots);
     }
 
     /** Removes a lock's pause markers, so that pods can acquire it again. Returns whether all nodes confirmed that. */
-    public boolean lift(RedisNodeSet set, LockFile.Nodes told, String lock) {
+    public boolean resume(RedisNodeSet set, LockFile.Nodes lockNodes, String lock) {
         try {
-            return nodes.shared(
-                    set, credentials.apply(set), it -> LockBar.lift(nodesOf(it, told), it.resolver(), lock));
+            return nodeClient.withAdminAccess(
+                    set, credentials.apply(set), it -> LockBar.lift(toEngineNodeSet(it, lockNodes), it.resolver(), lock));
         } catch (IllegalArgumentException _) {
             return false; // The set's status already reports the invalid configuration.
         }
