@@ -17,7 +17,7 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * Builds Kubernetes clients that trim responses: they keep only the fields that the operator reads, and only up to a
  * size limit. This limits memory, because users write these objects and the operator caches them. The package
- * {@code trimming} defines what is kept.
+ * {@code withTrimmingEnabled} defines what is kept.
  *
  * <p>Never write a trimmed object back as a whole. Patch the field that changes, or use {@link SecretView#withFullMetadata}.
  */
@@ -48,7 +48,7 @@ final class OperatorClient {
             isConfigured = true;
             // Use HTTP/1.1. With HTTP/2, the JDK's client fails each request beyond the 100 concurrent streams of one
             // connection.
-            return super.withConfig(TrimmingFactory.trimming(new ConfigBuilder(config)
+            return super.withConfig(TrimmingFactory.withTrimmingEnabled(new ConfigBuilder(config)
                     .withHttp2Disable(true)
                     // Randomize the initial reconnect delay, because Fabric8 adds no jitter. It doubles the delay five
                     // times, so a watch waits at most 5 to 8 s.

@@ -7,135 +7,135 @@ package dev.holdfast.operator.trimming;
 final class JsonScanner {
 
     /** Length of a JSON Unicode escape sequence, which is how a control character is serialized. */
-    private static final int ESCAPED = 6;
+    private static final int UNICODE_ESCAPE_CHARS = 6;
 
-    private static final int LONGEST_LITERAL = 32;
+    private static final int MAX_LITERAL_CHARS = 32;
 
-    interface Tokens {
+    interface TokenHandler {
 
-        void open(boolean isObject);
+        void startContainer(boolean isObject);
 
-        void close();
+        void endContainer();
 
         /** Returns how many characters of the next string the scanner should keep. */
-        int longest();
+        int maxStringChars();
 
         /**
          * Receives a quoted string, which is a field name or a value.
          *
-         * @param start the string, truncated to {@link #longest} characters
-         * @param size its untruncated length. A control character counts as its escape sequence, because it is
+         * @param prefix the string, truncated to {@link #maxStringChars} characters
+         * @param stringLength its untruncated length. A control character counts as its escape sequence, because it is
          *     serialized that way again
          */
-        void text(String start, int size);
+        void onString(String prefix, int stringLength);
 
         /** Receives a number, a boolean or null. */
-        void literal(String text);
+        void onLiteral(String text);
     }
 
     private enum State {
-        BETWEEN,
-        LITERAL,
-        TEXT,
-        ESCAPE,
-        HEX
+        BETWEEN_TOKENS,
+        IN_LITERAL,
+        IN_STRING,
+        IN_ESCAPE,
+        IN_UNICODE_ESCAPE
     }
 
-    private final Tokens tokens;
+    private final TokenHandler tokenHandler;
     private StringBuilder token = new StringBuilder();
-    private State state = State.BETWEEN;
-    private int longest;
-    private int size;
-    private int code;
-    private int digits;
+    private State state = State.BETWEEN_TOKENS;
+    private int maxStringChars;
+    private int stringLength;
+    private int escapedCodeUnit;
+    private int hexDigitCount;
 
-    JsonScanner(Tokens tokens) {
-        this.tokens = tokens;
+    JsonScanner(TokenHandler tokenHandler) {
+        this.tokenHandler = tokenHandler;
     }
 
-    void read(CharSequence part) {
-        for (int i = 0; i < part.length(); i++) {
-            char next = part.charAt(i);
+    void read(CharSequence chunk) {
+        for (int i = 0; i < chunk.length(); i++) {
+            char next = chunk.charAt(i);
             switch (state) {
-                case TEXT -> inText(next);
-                case BETWEEN -> between(next);
-                case LITERAL -> inLiteral(next);
-                case ESCAPE -> inEscape(next);
-                case HEX -> inHex(next);
+                case IN_STRING -> scanString(next);
+                case BETWEEN_TOKENS -> scanBetweenTokens(next);
+                case IN_LITERAL -> scanLiteral(next);
+                case IN_ESCAPE -> scanEscape(next);
+                case IN_UNICODE_ESCAPE -> scanUnicodeEscape(next);
             }
         }
     }
 
-    private void between(char next) {
+    private void scanBetweenTokens(char next) {
         switch (next) {
-            case '{', '[' -> tokens.open(next == '{');
-            case '}', ']' -> tokens.close();
+            case '{', '[' -> tokenHandler.startContainer(next == '{');
+            case '}', ']' -> tokenHandler.endContainer();
             case ',', ':', ' ', '\t', '\r', '\n' -> {}
             case '"' -> {
-                state = State.TEXT;
-                longest = tokens.longest();
-                size = 0;
+                state = State.IN_STRING;
+                maxStringChars = tokenHandler.maxStringChars();
+                stringLength = 0;
             }
             default -> {
-                state = State.LITERAL;
+                state = State.IN_LITERAL;
                 token.append(next);
             }
         }
     }
 
-    private void inLiteral(char next) {
+    private void scanLiteral(char next) {
         if (",]} \t\r\n".indexOf(next) >= 0) {
-            tokens.literal(take());
-            between(next);
-        } else if (token.length() < LONGEST_LITERAL) {
+            tokenHandler.onLiteral(finishToken());
+            scanBetweenTokens(next);
+        } else if (token.length() < MAX_LITERAL_CHARS) {
             token.append(next);
         }
     }
 
-    private void inText(char next) {
+    private void scanString(char next) {
         if (next == '\\') {
-            state = State.ESCAPE;
+            state = State.IN_ESCAPE;
         } else if (next == '"') {
-            if (size > longest && !token.isEmpty() && Character.isHighSurrogate(token.charAt(token.length() - 1))) {
+            if (stringLength > maxStringChars && !token.isEmpty() && Character.isHighSurrogate(token.charAt(token.length() - 1))) {
                 token.setLength(token.length() - 1);
             }
-            tokens.text(take(), size);
+            tokenHandler.onString(finishToken(), stringLength);
         } else {
             append(next);
         }
     }
 
-    private void inEscape(char next) {
-        state = next == 'u' ? State.HEX : State.TEXT;
-        code = 0;
-        digits = 0;
-        if (state == State.TEXT) {
+    private void scanEscape(char next) {
+        state = next == 'u' ? State.IN_UNICODE_ESCAPE : State.IN_STRING;
+        escapedCodeUnit = 0;
+        hexDigitCount = 0;
+        if (state == State.IN_STRING) {
             int control = "bfnrt".indexOf(next);
             append(control < 0 ? next : "\b\f\n\r\t".charAt(control));
         }
     }
 
-    private void inHex(char next) {
-        code = code * 16 + Character.digit(next, 16);
-        digits++;
-        if (digits == 4) {
-            state = State.TEXT;
-            append((char) code);
+    private void scanUnicodeEscape(char next) {
+        escapedCodeUnit = escapedCodeUnit * 16 + Character.digit(next, 16);
+        hexDigitCount++;
+        if (hexDigitCount == 4) {
+            state = State.IN_STRING;
+            append((char) escapedCodeUnit);
         }
     }
 
     private void append(char next) {
-        size += next < ' ' && next != '\n' ? ESCAPED : 1;
-        if (size <= longest) {
+        stringLength += next < ' ' && next != '\n' ? UNICODE_ESCAPE_CHARS : 1;
+        if (stringLength <= maxStringChars) {
             token.append(next);
         }
     }
 
-    private String take() {
+    private String finishToken() {
         String text = token.toString();
         // Drop the buffer. A watch lasts for minutes, and must not retain the capacity of its longest string.
         token = new StringBuilder();
-        state = State.BETWEEN;
+        state = State.BETWEEN_TOKENS;
         return text;
     }
 }

@@ -13,41 +13,41 @@ import java.util.regex.Pattern;
  */
 final class Ownership {
 
-    private static final String PREFIX = "holdfast-";
+    private static final String NAME_PREFIX = "holdfast-";
 
     /** Matches the suffixes that the names of a node set's objects have after the set's name. */
-    private static final Pattern OF_A_SET = Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
+    private static final Pattern NODE_SET_OBJECT_SUFFIX = Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
 
-    private static final Pattern OF_A_NODE = Pattern.compile("-\\d");
-    private static final Pattern OF_A_NODE_POD = Pattern.compile("-\\d-0");
+    private static final Pattern REDIS_NODE_SUFFIX = Pattern.compile("-\\d");
+    private static final Pattern REDIS_POD_SUFFIX = Pattern.compile("-\\d-0");
 
     private Ownership() {}
 
     /**
      * Whether the owner is a lock or node set, and the object has a name that the operator would use for that owner.
      */
-    static boolean fits(JsonNode owner, JsonNode resource) {
+    static boolean isExpectedOwner(JsonNode owner, JsonNode resource) {
         String name = name(resource);
-        String of = owner.path("name").asText();
+        String ownerName = owner.path("name").asText();
         // The prefix "holdfast-lock-" is from compatibility format 0.
         return isLock(owner)
-                ? name.equals(PodContract.lockObject(of)) || name.equals("holdfast-lock-" + of)
-                : is(owner, RedisNodeSet.KIND) && isNamedAfter(of, OF_A_SET, name);
+                ? name.equals(PodContract.lockObject(ownerName)) || name.equals("holdfast-lock-" + ownerName)
+                : hasKind(owner, RedisNodeSet.KIND) && isNamedAfter(ownerName, NODE_SET_OBJECT_SUFFIX, name);
     }
 
     /**
-     * Like {@link #fits}, but accepts any name if the owner is a lock. Users choose the name of a lock's Service, and
+     * Like {@link #isExpectedOwner}, but accepts any name if the owner is a lock. Users choose the name of a lock's Service, and
      * so of its EndpointSlices.
      */
-    static boolean fitsOrIsLock(JsonNode owner, JsonNode resource) {
-        return isLock(owner) || fits(owner, resource);
+    static boolean isExpectedOwnerOrLock(JsonNode owner, JsonNode resource) {
+        return isLock(owner) || isExpectedOwner(owner, resource);
     }
 
     static boolean isLock(JsonNode owner) {
-        return is(owner, DistributedLock.KIND);
+        return hasKind(owner, DistributedLock.KIND);
     }
 
-    private static boolean is(JsonNode owner, String kind) {
+    private static boolean hasKind(JsonNode owner, String kind) {
         return owner.path("kind").asText().equals(kind)
                 && owner.path("apiVersion").asText().equals(DistributedLock.API_VERSION);
     }
@@ -68,7 +68,7 @@ final class Ownership {
     }
 
     static boolean isOrphanedService(JsonNode service) {
-        return isOrphanOfASet(service)
+        return isOrphanedNodeSetObject(service)
                 || (isOrphan(service, Labels.LOCK_APP_NAME)
                         && label(service, "app.kubernetes.io/component").equals("holder"));
     }
@@ -82,23 +82,23 @@ final class Ownership {
      * Whether this is an orphaned StatefulSet of a Redis node without a volume. The operator never adopts one with a
      * volume, because its data may be stale or cloned.
      */
-    static boolean isOrphanedNode(JsonNode statefulSet) {
-        return isOrphanOfASet(statefulSet)
+    static boolean isAdoptableRedisStatefulSet(JsonNode statefulSet) {
+        return isOrphanedNodeSetObject(statefulSet)
                 && statefulSet.at("/spec/volumeClaimTemplates").isEmpty();
     }
 
-    static boolean isOrphanOfASet(JsonNode resource) {
+    static boolean isOrphanedNodeSetObject(JsonNode resource) {
         return isOrphan(resource, Labels.NODE_SET_APP_NAME)
-                && isNamedAfter(label(resource, Labels.INSTANCE), OF_A_SET, name(resource));
+                && isNamedAfter(label(resource, Labels.INSTANCE), NODE_SET_OBJECT_SUFFIX, name(resource));
     }
 
     /**
      * Whether an object has this app name label and had no owner at all. An empty list of owners does not count: the
      * API server never sends one, so it means that trimming has dropped foreign owners.
      */
-    private static boolean isOrphan(JsonNode resource, String kind) {
+    private static boolean isOrphan(JsonNode resource, String appName) {
         return !resource.path("metadata").has("ownerReferences")
-                && label(resource, Labels.NAME).equals(kind);
+                && label(resource, Labels.NAME).equals(appName);
     }
 
     private static String label(JsonNode resource, String key) {
@@ -113,20 +113,20 @@ final class Ownership {
         return name(secret).equals(PodContract.CLUSTER_CREDENTIALS);
     }
 
-    static boolean isNamedLikeNode(JsonNode resource) {
+    static boolean hasRedisNodeName(JsonNode resource) {
         return isNamedAfter(
-                resource.at("/metadata/labels").path(Labels.NODE_SET).asText(), OF_A_NODE, name(resource));
+                resource.at("/metadata/labels").path(Labels.NODE_SET).asText(), REDIS_NODE_SUFFIX, name(resource));
     }
 
-    static boolean namesLocksOrIsNode(JsonNode pod) {
+    static boolean usesLocksOrIsRedisPod(JsonNode pod) {
         String set = pod.at("/metadata/labels").path(Labels.NODE_SET).asText();
         return pod.at("/metadata/annotations").has(PodContract.LOCKS_ANNOTATION)
-                || isNamedAfter(set, OF_A_NODE_POD, name(pod));
+                || isNamedAfter(set, REDIS_POD_SUFFIX, name(pod));
     }
 
-    private static boolean isNamedAfter(String set, Pattern end, String name) {
-        return name.startsWith(PREFIX + set)
-                && end.matcher(name.substring(PREFIX.length() + set.length())).matches();
+    private static boolean isNamedAfter(String set, Pattern suffix, String name) {
+        return name.startsWith(NAME_PREFIX + set)
+                && suffix.matcher(name.substring(NAME_PREFIX.length() + set.length())).matches();
     }
 
     /**

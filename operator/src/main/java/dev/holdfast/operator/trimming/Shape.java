@@ -16,16 +16,16 @@ import org.jspecify.annotations.Nullable;
 sealed interface Shape {
 
     /** Keeps a value of any type, as far as the size budget of its resource allows. */
-    Shape REST = new Rest();
+    Shape ANY_VALUE = new AnyValue();
 
     /** Keeps a string, number, boolean or null. A longer string is dropped, and reported as truncation. */
-    static Shape text(int longest) {
-        return new Text(longest, false);
+    static Shape scalar(int maxChars) {
+        return new Scalar(maxChars, false);
     }
 
     /** Keeps the beginning of a string. Losing its end is not reported as truncation. */
-    static Shape start(int longest) {
-        return new Text(longest, true);
+    static Shape stringPrefix(int maxChars) {
+        return new Scalar(maxChars, true);
     }
 
     /** Keeps an object without any fields. {@link Fields#with} adds the fields to keep. */
@@ -33,64 +33,64 @@ sealed interface Shape {
         return new Fields(Map.of(), (_, _) -> null);
     }
 
-    /** Keeps up to {@code most} items of an array. Further items are dropped, and reported as truncation. */
-    static Items items(int most, Shape item) {
-        return new Items(most, item, (_, _) -> true);
+    /** Keeps up to {@code maxItems} items of an array. Further items are dropped, and reported as truncation. */
+    static Items items(int maxItems, Shape itemShape) {
+        return new Items(maxItems, itemShape, (_, _) -> true);
     }
 
-    record Rest() implements Shape {}
+    record AnyValue() implements Shape {}
 
-    record Text(int longest, boolean keepsStart) implements Shape {}
+    record Scalar(int maxChars, boolean keepsPrefix) implements Shape {}
 
     /**
      * The shape of a JSON object.
      *
-     * @param others returns the shape of a field that is not listed, given its name and the resource as parsed so far;
+     * @param unlistedFieldShape returns the shape of a field that is not listed, given its name and the resource as parsed so far;
      *     null skips the field
      */
-    record Fields(Map<String, Shape> named, BiFunction<String, JsonNode, @Nullable Shape> others) implements Shape {
+    record Fields(Map<String, Shape> listedFields, BiFunction<String, JsonNode, @Nullable Shape> unlistedFieldShape) implements Shape {
 
         Fields with(Shape shape, String... names) {
-            Map<String, Shape> more = new HashMap<>(named);
+            Map<String, Shape> more = new HashMap<>(listedFields);
             Stream.of(names).forEach(name -> more.put(name, shape));
-            return new Fields(Map.copyOf(more), others);
+            return new Fields(Map.copyOf(more), unlistedFieldShape);
         }
 
         /** Returns a copy that also keeps all unlisted fields, as far as the size budget allows. */
-        Fields andRest() {
-            return andRest(_ -> true);
+        Fields andOtherFields() {
+            return andOtherFields(_ -> true);
         }
 
-        Fields andRest(Predicate<String> names) {
-            return new Fields(named, (name, _) -> names.test(name) ? REST : null);
+        Fields andOtherFields(Predicate<String> names) {
+            return new Fields(listedFields, (name, _) -> names.test(name) ? ANY_VALUE : null);
         }
 
         @Nullable
-        Shape of(String name, JsonNode resource) {
-            return named.containsKey(name) ? named.get(name) : others.apply(name, resource);
+        Shape shapeOf(String name, JsonNode resource) {
+            return listedFields.containsKey(name) ? listedFields.get(name) : unlistedFieldShape.apply(name, resource);
         }
     }
 
     /**
      * The shape of a JSON array.
      *
-     * @param keeps selects the items to keep, given an item and the resource as parsed so far. Rejected items use no
+     * @param itemFilter selects the items to keep, given an item and the resource as parsed so far. Rejected items use no
      *     budget, and are not reported as truncation
      */
-    record Items(int most, Shape item, BiPredicate<JsonNode, JsonNode> keeps) implements Shape {
+    record Items(int maxItems, Shape itemShape, BiPredicate<JsonNode, JsonNode> itemFilter) implements Shape {
 
         Items where(BiPredicate<JsonNode, JsonNode> test) {
-            return new Items(most, item, test);
+            return new Items(maxItems, itemShape, test);
         }
     }
 
     /**
      * The shape of a Kubernetes object.
      *
-     * @param room the size budget for the values of shape {@link #REST} in each top-level field, in approximate heap
+     * @param budgetBytes the size budget for the values of shape {@link #ANY_VALUE} in each top-level field, in approximate heap
      *     bytes
-     * @param finish receives the trimmed object and the names of the top-level fields that were truncated; may modify
+     * @param postProcessor receives the trimmed object and the names of the top-level fields that were truncated; may modify
      *     the object
      */
-    record Resource(Fields fields, int room, BiConsumer<ObjectNode, Set<String>> finish) implements Shape {}
+    record Resource(Fields fields, int budgetBytes, BiConsumer<ObjectNode, Set<String>> postProcessor) implements Shape {}
 }

@@ -13,22 +13,22 @@ import io.fabric8.kubernetes.client.jdkhttp.JdkHttpClientFactory;
 public final class TrimmingFactory implements HttpClient.Factory {
 
     /** The header that marks a client configuration for trimming. The API server ignores it. */
-    private static final String HEADER = "Holdfast-Trims";
+    private static final String TRIMMING_MARKER_HEADER = "Holdfast-Trims";
 
     /** Returns a copy of the configuration that enables response trimming. */
-    public static Config trimming(Config config) {
-        return new ConfigBuilder(config).addToCustomHeaders(HEADER, "true").build();
+    public static Config withTrimmingEnabled(Config config) {
+        return new ConfigBuilder(config).addToCustomHeaders(TRIMMING_MARKER_HEADER, "true").build();
     }
 
     /** Returns a factory whose clients always trim, and report the state of their watches to the given tracker. */
     public static HttpClient.Factory reportingTo(Watches watches) {
-        return new Trimming(watches);
+        return new AlwaysTrimmingFactory(watches);
     }
 
     @Override
     public HttpClient.Builder newBuilder(Config config) {
         boolean trims =
-                config.getCustomHeaders() != null && config.getCustomHeaders().containsKey(HEADER);
+                config.getCustomHeaders() != null && config.getCustomHeaders().containsKey(TRIMMING_MARKER_HEADER);
         HttpClient.Factory factory = trims ? reportingTo(new Watches(System::nanoTime)) : new JdkHttpClientFactory();
         return factory.newBuilder(config);
     }
@@ -44,11 +44,11 @@ public final class TrimmingFactory implements HttpClient.Factory {
         return 1;
     }
 
-    private static final class Trimming extends JdkHttpClientFactory {
+    private static final class AlwaysTrimmingFactory extends JdkHttpClientFactory {
 
         private final Watches watches;
 
-        Trimming(Watches watches) {
+        AlwaysTrimmingFactory(Watches watches) {
             this.watches = watches;
         }
 

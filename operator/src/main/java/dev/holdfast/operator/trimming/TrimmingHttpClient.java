@@ -26,163 +26,163 @@ import javax.net.ssl.SSLParameters;
  */
 final class TrimmingHttpClient extends HttpClient {
 
-    private final HttpClient plain;
+    private final HttpClient delegate;
     private final Watches watches;
 
-    private TrimmingHttpClient(HttpClient plain, Watches watches) {
-        this.plain = plain;
+    private TrimmingHttpClient(HttpClient delegate, Watches watches) {
+        this.delegate = delegate;
         this.watches = watches;
     }
 
-    private <T> BodyHandler<T> handler(HttpRequest request, BodyHandler<T> reader) {
-        return TimedBody.handler(request, trimmed(request, reader), watches);
+    private <T> BodyHandler<T> wrapBodyHandler(HttpRequest request, BodyHandler<T> bodyHandler) {
+        return TimedBody.handler(request, trimmingBodyHandler(request, bodyHandler), watches);
     }
 
-    private static <T> BodyHandler<T> trimmed(HttpRequest request, BodyHandler<T> reader) {
+    private static <T> BodyHandler<T> trimmingBodyHandler(HttpRequest request, BodyHandler<T> bodyHandler) {
         return response -> {
             boolean isJson =
                     response.headers().firstValue("Content-Type").orElse("").startsWith("application/json");
-            Optional<Trimmer> trimmer = response.statusCode() / 100 == 2
-                    ? Trimmer.of(request.method(), request.uri())
-                    : Optional.of(Trimmer.ofRefusal());
+            Optional<ResponseTrimmer> trimmer = response.statusCode() / 100 == 2
+                    ? ResponseTrimmer.forRequest(request.method(), request.uri())
+                    : Optional.of(ResponseTrimmer.forErrorResponse());
             return isJson && trimmer.isPresent()
-                    ? new TrimmedBody<>(trimmer.get(), reader.apply(response))
-                    : reader.apply(response);
+                    ? new TrimmingBodySubscriber<>(trimmer.get(), bodyHandler.apply(response))
+                    : bodyHandler.apply(response);
         };
     }
 
     @Override
-    public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> reader)
+    public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> bodyHandler)
             throws IOException, InterruptedException {
-        return plain.send(TimedBody.shorten(request), handler(request, reader));
+        return delegate.send(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
-    public <T> CompletableFuture<HttpResponse<T>> sendAsync(HttpRequest request, BodyHandler<T> reader) {
-        return plain.sendAsync(TimedBody.shorten(request), handler(request, reader));
+    public <T> CompletableFuture<HttpResponse<T>> sendAsync(HttpRequest request, BodyHandler<T> bodyHandler) {
+        return delegate.sendAsync(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(
-            HttpRequest request, BodyHandler<T> reader, PushPromiseHandler<T> pushes) {
-        return plain.sendAsync(TimedBody.shorten(request), handler(request, reader), pushes);
+            HttpRequest request, BodyHandler<T> bodyHandler, PushPromiseHandler<T> pushes) {
+        return delegate.sendAsync(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler), pushes);
     }
 
     @Override
     public WebSocket.Builder newWebSocketBuilder() {
-        return new TrimmedWatch.Builder(
-                plain.newWebSocketBuilder().connectTimeout(PingedWatch.HANDSHAKE_TIMEOUT), watches);
+        return new TrimmingWatchListener.Builder(
+                delegate.newWebSocketBuilder().connectTimeout(PingedWatch.HANDSHAKE_TIMEOUT), watches);
     }
 
     @Override
     public Optional<CookieHandler> cookieHandler() {
-        return plain.cookieHandler();
+        return delegate.cookieHandler();
     }
 
     @Override
     public Optional<Duration> connectTimeout() {
-        return plain.connectTimeout();
+        return delegate.connectTimeout();
     }
 
     @Override
     public Redirect followRedirects() {
-        return plain.followRedirects();
+        return delegate.followRedirects();
     }
 
     @Override
     public Optional<ProxySelector> proxy() {
-        return plain.proxy();
+        return delegate.proxy();
     }
 
     @Override
     public SSLContext sslContext() {
-        return plain.sslContext();
+        return delegate.sslContext();
     }
 
     @Override
     public SSLParameters sslParameters() {
-        return plain.sslParameters();
+        return delegate.sslParameters();
     }
 
     @Override
     public Optional<Authenticator> authenticator() {
-        return plain.authenticator();
+        return delegate.authenticator();
     }
 
     @Override
     public Version version() {
-        return plain.version();
+        return delegate.version();
     }
 
     @Override
     public Optional<Executor> executor() {
-        return plain.executor();
+        return delegate.executor();
     }
 
-    record TrimmingBuilder(Builder plain, Watches watches) implements Builder {
+    record TrimmingBuilder(Builder delegate, Watches watches) implements Builder {
 
         @Override
         public HttpClient build() {
-            return new TrimmingHttpClient(plain.build(), watches);
+            return new TrimmingHttpClient(delegate.build(), watches);
         }
 
         @Override
         public Builder cookieHandler(CookieHandler value) {
-            plain.cookieHandler(value);
+            delegate.cookieHandler(value);
             return this;
         }
 
         @Override
         public Builder connectTimeout(Duration value) {
-            plain.connectTimeout(value);
+            delegate.connectTimeout(value);
             return this;
         }
 
         @Override
         public Builder sslContext(SSLContext value) {
-            plain.sslContext(value);
+            delegate.sslContext(value);
             return this;
         }
 
         @Override
         public Builder sslParameters(SSLParameters value) {
-            plain.sslParameters(value);
+            delegate.sslParameters(value);
             return this;
         }
 
         @Override
         public Builder executor(Executor value) {
-            plain.executor(value);
+            delegate.executor(value);
             return this;
         }
 
         @Override
         public Builder followRedirects(Redirect value) {
-            plain.followRedirects(value);
+            delegate.followRedirects(value);
             return this;
         }
 
         @Override
         public Builder version(Version value) {
-            plain.version(value);
+            delegate.version(value);
             return this;
         }
 
         @Override
         public Builder priority(int value) {
-            plain.priority(value);
+            delegate.priority(value);
             return this;
         }
 
         @Override
         public Builder proxy(ProxySelector value) {
-            plain.proxy(value);
+            delegate.proxy(value);
             return this;
         }
 
         @Override
         public Builder authenticator(Authenticator value) {
-            plain.authenticator(value);
+            delegate.authenticator(value);
             return this;
         }
     }

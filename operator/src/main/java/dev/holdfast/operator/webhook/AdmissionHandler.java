@@ -11,7 +11,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.api.Json;
-import dev.holdfast.operator.trimming.ProxyView;
+import dev.holdfast.operator.trimming.ProxyVariableSource;
 import dev.holdfast.operator.webhook.Injection.Addition;
 import dev.holdfast.operator.webhook.Injection.Deny;
 import dev.holdfast.operator.webhook.Injection.Inject;
@@ -282,7 +282,7 @@ public final class AdmissionHandler {
         }
 
         /** Returns the HTTP proxy variables in a ConfigMap or Secret, or empty if it cannot be read. May block. */
-        default Optional<Map<String, String>> proxyVariables(ProxyView kind, String namespace, String name) {
+        default Optional<Map<String, String>> proxyVariables(ProxyVariableSource kind, String namespace, String name) {
             return Optional.empty();
         }
     }

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.api.SecretView;
-import dev.holdfast.operator.trimming.ProxyView;
+import dev.holdfast.operator.trimming.ProxyVariableSource;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
@@ -87,7 +87,7 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     }
 
     @Override
-    public Optional<Map<String, String>> proxyVariables(ProxyView kind, String namespace, String name) {
+    public Optional<Map<String, String>> proxyVariables(ProxyVariableSource kind, String namespace, String name) {
         return ifAllowed("get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.trimming.ProxyView;
+import dev.holdfast.operator.trimming.ProxyVariableSource;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvFromSource;
@@ -44,7 +44,7 @@ final class ProxyBypass {
         OTHER
     }
 
-    private record Source(ProxyView kind, String name) {}
+    private record Source(ProxyVariableSource kind, String name) {}
 
     private final Lookup lookup;
     private final String namespace;
@@ -65,23 +65,23 @@ final class ProxyBypass {
             knowsAll &= variables.isPresent();
         }
         for (EnvVar variable : container.getEnv()) {
-            if (variable.getName() != null && ProxyView.has(variable.getName())) {
+            if (variable.getName() != null && ProxyVariableSource.isProxyVariable(variable.getName())) {
                 known.put(variable.getName(), content(variable, known));
             }
         }
         List<EnvVar> added = new ArrayList<>();
-        for (String list : ProxyView.LISTS) {
+        for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
             if (known.get(list) == Content.OTHER) {
                 added.add(new EnvVar(list, reference(list) + ',' + LOOPBACK, null));
             }
         }
-        for (String list : ProxyView.LISTS) {
+        for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
             // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
             // one would override.
             if (knowsAll && !isSet(list, known) && hasProxyFor(list, known)) {
                 // Programs read only one of NO_PROXY and no_proxy, so the new list copies the existing one, which
                 // includes 127.0.0.1 by now.
-                String value = ProxyView.LISTS.stream()
+                String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
                         .filter(other -> isSet(other, known))
                         .map(ProxyBypass::reference)
                         .findAny()
@@ -97,7 +97,7 @@ final class ProxyBypass {
     }
 
     private static boolean hasProxyFor(String list, Map<String, Content> known) {
-        return ProxyView.PROXIES.stream()
+        return ProxyVariableSource.PROXY_VARIABLES.stream()
                 .anyMatch(proxy -> isSet(proxy, known) && proxy.endsWith("proxy") == list.endsWith("proxy"));
     }
 
@@ -113,10 +113,10 @@ final class ProxyBypass {
         Optional<String> value = Optional.empty();
         if (from.getConfigMapKeyRef() != null) {
             var key = from.getConfigMapKeyRef();
-            value = read(ProxyView.CONFIG_MAP, key.getName(), key.getKey());
+            value = read(ProxyVariableSource.CONFIG_MAP, key.getName(), key.getKey());
         } else if (from.getSecretKeyRef() != null) {
             var key = from.getSecretKeyRef();
-            value = read(ProxyView.SECRET, key.getName(), key.getKey());
+            value = read(ProxyVariableSource.SECRET, key.getName(), key.getKey());
         }
         return value.map(text -> content(text, Map.of())).orElse(Content.OTHER);
     }
@@ -132,7 +132,7 @@ final class ProxyBypass {
         }
         List<String> enough = Stream.concat(
                         Stream.of(LOOPBACK),
-                        ProxyView.LISTS.stream()
+                        ProxyVariableSource.NO_PROXY_VARIABLES.stream()
                                 .filter(list -> earlier.get(list) == Content.BYPASS)
                                 .map(ProxyBypass::reference))
                 .toList();
@@ -145,27 +145,27 @@ final class ProxyBypass {
     private Optional<Map<String, String>> read(EnvFromSource source) {
         String prefix = Objects.requireNonNullElse(source.getPrefix(), "");
         if (!prefix.isEmpty()) {
-            boolean matters = Stream.concat(ProxyView.PROXIES.stream(), ProxyView.LISTS.stream())
+            boolean matters = Stream.concat(ProxyVariableSource.PROXY_VARIABLES.stream(), ProxyVariableSource.NO_PROXY_VARIABLES.stream())
                     .anyMatch(name -> name.startsWith(prefix));
             return matters ? Optional.empty() : Optional.of(Map.of());
         }
         if (source.getConfigMapRef() != null) {
             var from = source.getConfigMapRef();
-            return read(ProxyView.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+            return read(ProxyVariableSource.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
         }
         var from = source.getSecretRef();
         return from == null
                 ? Optional.empty()
-                : read(ProxyView.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+                : read(ProxyVariableSource.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
     }
 
-    private Optional<String> read(ProxyView kind, @Nullable String name, @Nullable String key) {
-        return key != null && ProxyView.has(key)
+    private Optional<String> read(ProxyVariableSource kind, @Nullable String name, @Nullable String key) {
+        return key != null && ProxyVariableSource.isProxyVariable(key)
                 ? read(kind, name, false).map(variables -> variables.get(key))
                 : Optional.empty();
     }
 
-    private Optional<Map<String, String>> read(ProxyView kind, @Nullable String name, boolean isOptional) {
+    private Optional<Map<String, String>> read(ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
         Source source = new Source(kind, Objects.requireNonNullElse(name, ""));
         if (sources.size() >= MOST_SOURCES && !sources.containsKey(source)) {
             return Optional.empty();

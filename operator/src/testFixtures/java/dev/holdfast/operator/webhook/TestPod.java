@@ -3,7 +3,7 @@ package dev.holdfast.operator.webhook;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.holdfast.operator.trimming.ProxyView;
+import dev.holdfast.operator.trimming.ProxyVariableSource;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -87,7 +87,7 @@ record TestPod(JsonNode json) {
         }
 
         @Override
-        public Optional<Map<String, String>> proxyVariables(ProxyView kind, String namespace, String name) {
+        public Optional<Map<String, String>> proxyVariables(ProxyVariableSource kind, String namespace, String name) {
             return Optional.ofNullable(SOURCES.get(name));
         }
     }

@@ -13,26 +13,26 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** A body subscriber that trims a JSON response as it arrives, and forwards the result. */
-final class TrimmedBody<T> implements BodySubscriber<T> {
+final class TrimmingBodySubscriber<T> implements BodySubscriber<T> {
 
-    private final Trimmer trimmer;
-    private final BodySubscriber<T> reader;
+    private final ResponseTrimmer trimmer;
+    private final BodySubscriber<T> delegate;
     private Flow.@Nullable Subscription subscription;
 
-    TrimmedBody(Trimmer trimmer, BodySubscriber<T> reader) {
+    TrimmingBodySubscriber(ResponseTrimmer trimmer, BodySubscriber<T> delegate) {
         this.trimmer = trimmer;
-        this.reader = reader;
+        this.delegate = delegate;
     }
 
     @Override
     public CompletionStage<T> getBody() {
-        return reader.getBody();
+        return delegate.getBody();
     }
 
     @Override
     public void onSubscribe(Flow.Subscription started) {
         subscription = started;
-        reader.onSubscribe(started);
+        delegate.onSubscribe(started);
     }
 
     @Override
@@ -43,28 +43,28 @@ final class TrimmedBody<T> implements BodySubscriber<T> {
             documents = parts.stream().map(trimmer::read).collect(Collectors.joining());
         } catch (RuntimeException e) {
             source.cancel();
-            reader.onError(new IOException("the answer is no JSON", e));
+            delegate.onError(new IOException("the answer is no JSON", e));
             return;
         }
         if (documents.isEmpty()) {
             source.request(1);
         } else {
-            reader.onNext(List.of(ByteBuffer.wrap(documents.getBytes(UTF_8))));
+            delegate.onNext(List.of(ByteBuffer.wrap(documents.getBytes(UTF_8))));
         }
     }
 
     @Override
     public void onError(Throwable failure) {
-        reader.onError(failure);
+        delegate.onError(failure);
     }
 
     @Override
     public void onComplete() {
         if (trimmer.isUnfinished()) {
             // Fail the response, because an empty body would be taken for an object that does not exist.
-            reader.onError(new IOException("the answer ends within an object"));
+            delegate.onError(new IOException("the answer ends within an object"));
         } else {
-            reader.onComplete();
+            delegate.onComplete();
         }
     }
 }

@@ -15,31 +15,31 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Reads the HTTP proxy variables from an application's ConfigMap or Secret. All its other data is trimmed away. */
-public enum ProxyView {
+public enum ProxyVariableSource {
     CONFIG_MAP("configmaps"),
     SECRET("secrets");
 
     /** The environment variables that set a proxy for {@code http://} URLs. */
-    public static final List<String> PROXIES = List.of("http_proxy", "all_proxy", "HTTP_PROXY", "ALL_PROXY");
+    public static final List<String> PROXY_VARIABLES = List.of("http_proxy", "all_proxy", "HTTP_PROXY", "ALL_PROXY");
 
     /** The environment variables that list the hosts that bypass the proxy. */
-    public static final List<String> LISTS = List.of("no_proxy", "NO_PROXY");
+    public static final List<String> NO_PROXY_VARIABLES = List.of("no_proxy", "NO_PROXY");
 
     /** The query parameter that selects this view in the operator's HTTP client. The API server ignores it. */
-    static final String PARAMETER = "holdfastView=PROXY";
+    static final String QUERY_PARAMETER = "holdfastView=PROXY";
 
     /** Validates the object's name to prevent path traversal, because users choose it. */
-    private static final Pattern NAME = Pattern.compile("[a-z0-9][-.a-z0-9]{0,252}");
+    private static final Pattern VALID_NAME_PATTERN = Pattern.compile("[a-z0-9][-.a-z0-9]{0,252}");
 
     private final String plural;
 
-    ProxyView(String plural) {
+    ProxyVariableSource(String plural) {
         this.plural = plural;
     }
 
     /** Whether this key is one of the proxy variables that are kept. */
-    public static boolean has(String key) {
-        return PROXIES.contains(key) || LISTS.contains(key);
+    public static boolean isProxyVariable(String key) {
+        return PROXY_VARIABLES.contains(key) || NO_PROXY_VARIABLES.contains(key);
     }
 
     /**
@@ -50,11 +50,11 @@ public enum ProxyView {
      *     respond
      */
     public Optional<Map<String, String>> read(KubernetesClient client, String namespace, String name) {
-        if (!NAME.matcher(name).matches()) {
+        if (!VALID_NAME_PATTERN.matcher(name).matches()) {
             return Optional.empty();
         }
         String path = "/api/v1/namespaces/" + URLEncoder.encode(namespace, UTF_8) + '/' + plural + '/' + name;
-        return Optional.ofNullable(client.raw(path + '?' + PARAMETER)).map(json -> {
+        return Optional.ofNullable(client.raw(path + '?' + QUERY_PARAMETER)).map(json -> {
             Map<String, String> data = this == SECRET
                     ? client.getKubernetesSerialization()
                             .unmarshal(json, Secret.class)
@@ -63,14 +63,14 @@ public enum ProxyView {
                             .unmarshal(json, ConfigMap.class)
                             .getData();
             Map<String, String> variables = new HashMap<>();
-            Stream.concat(PROXIES.stream(), LISTS.stream())
+            Stream.concat(PROXY_VARIABLES.stream(), NO_PROXY_VARIABLES.stream())
                     .forEach(key ->
-                            Optional.ofNullable(data.get(key)).ifPresent(value -> variables.put(key, decoded(value))));
+                            Optional.ofNullable(data.get(key)).ifPresent(value -> variables.put(key, decodeIfSecret(value))));
             return variables;
         });
     }
 
-    private String decoded(String value) {
+    private String decodeIfSecret(String value) {
         return this == SECRET ? new String(Base64.getDecoder().decode(value), UTF_8) : value;
     }
 }

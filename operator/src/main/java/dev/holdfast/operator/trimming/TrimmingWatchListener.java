@@ -11,78 +11,78 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /** A WebSocket listener that trims the events of a watch, and forwards them. Each WebSocket message is one event. */
-final class TrimmedWatch implements WebSocket.Listener {
+final class TrimmingWatchListener implements WebSocket.Listener {
 
-    private final Trimmer trimmer;
-    private final WebSocket.Listener reader;
+    private final ResponseTrimmer trimmer;
+    private final WebSocket.Listener delegate;
 
-    private TrimmedWatch(Trimmer trimmer, WebSocket.Listener reader) {
+    private TrimmingWatchListener(ResponseTrimmer trimmer, WebSocket.Listener delegate) {
         this.trimmer = trimmer;
-        this.reader = reader;
+        this.delegate = delegate;
     }
 
     @Override
     public void onOpen(WebSocket socket) {
-        reader.onOpen(socket);
+        delegate.onOpen(socket);
     }
 
     @Override
     public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean isLast) {
-        return pass(socket, trimmer.read(part.toString()));
+        return forwardEvent(socket, trimmer.read(part.toString()));
     }
 
     @Override
     public @Nullable CompletionStage<?> onBinary(WebSocket socket, ByteBuffer part, boolean isLast) {
-        return pass(socket, trimmer.read(part));
+        return forwardEvent(socket, trimmer.read(part));
     }
 
-    private @Nullable CompletionStage<?> pass(WebSocket socket, String event) {
+    private @Nullable CompletionStage<?> forwardEvent(WebSocket socket, String event) {
         if (event.isEmpty()) {
             socket.request(1);
             return null;
         }
-        return reader.onText(socket, event, true);
+        return delegate.onText(socket, event, true);
     }
 
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
-        return reader.onClose(socket, status, reason);
+        return delegate.onClose(socket, status, reason);
     }
 
     @Override
     public void onError(WebSocket socket, Throwable failure) {
-        reader.onError(socket, failure);
+        delegate.onError(socket, failure);
     }
 
     /** Builds WebSockets that are pinged, and whose events are trimmed. */
-    record Builder(WebSocket.Builder plain, Watches watches) implements WebSocket.Builder {
+    record Builder(WebSocket.Builder delegateBuilder, Watches watches) implements WebSocket.Builder {
 
         @Override
-        public CompletableFuture<WebSocket> buildAsync(URI uri, WebSocket.Listener reader) {
+        public CompletableFuture<WebSocket> buildAsync(URI uri, WebSocket.Listener delegate) {
             return PingedWatch.open(
-                    plain,
+                    delegateBuilder,
                     uri,
-                    Trimmer.of("GET", uri)
-                            .<WebSocket.Listener>map(trimmer -> new TrimmedWatch(trimmer, reader))
-                            .orElse(reader),
+                    ResponseTrimmer.forRequest("GET", uri)
+                            .<WebSocket.Listener>map(trimmer -> new TrimmingWatchListener(trimmer, delegate))
+                            .orElse(delegate),
                     watches);
         }
 
         @Override
         public WebSocket.Builder header(String name, String value) {
-            plain.header(name, value);
+            delegateBuilder.header(name, value);
             return this;
         }
 
         @Override
         public WebSocket.Builder connectTimeout(Duration timeout) {
-            plain.connectTimeout(timeout);
+            delegateBuilder.connectTimeout(timeout);
             return this;
         }
 
         @Override
         public WebSocket.Builder subprotocols(String first, String... others) {
-            plain.subprotocols(first, others);
+            delegateBuilder.subprotocols(first, others);
             return this;
         }
     }

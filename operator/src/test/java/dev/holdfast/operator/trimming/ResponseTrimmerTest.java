@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever users write into an object, the operator keeps little of it, and keeps what it decides by. */
-class TrimmerTest {
+class ResponseTrimmerTest {
 
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String LONG = "x".repeat(200_000);
@@ -124,8 +124,8 @@ class TrimmerTest {
         return Objects.requireNonNull(OURS.get(kind));
     }
 
-    private static Trimmer trimmer(String method, String path) {
-        return Trimmer.of(method, URI.create("https://server/api/v1/namespaces/a/" + path))
+    private static ResponseTrimmer trimmer(String method, String path) {
+        return ResponseTrimmer.forRequest(method, URI.create("https://server/api/v1/namespaces/a/" + path))
                 .orElseThrow();
     }
 
@@ -187,7 +187,7 @@ class TrimmerTest {
                 {"data":{"password":"%1$s","http_proxy":"%1$s","NO_PROXY":"%1$s"},"binaryData":{"a":"%1$s"}}""".formatted(LONG);
 
         JsonNode kept =
-                JSON.readTree(trimmer("GET", kind + "/a?" + ProxyView.PARAMETER).read(json));
+                JSON.readTree(trimmer("GET", kind + "/a?" + ProxyVariableSource.QUERY_PARAMETER).read(json));
 
         assertThat(kept)
                 .isEqualTo(JSON.valueToTree(
@@ -264,11 +264,11 @@ class TrimmerTest {
         String nodes = "https://server/api/v1/nodes?";
         String event = "{\"type\":\"ADDED\",\"object\":{\"metadata\":{\"name\":\"n\"}";
 
-        assertThat(Trimmer.of("GET", URI.create(nodes + "fieldSelector=spec.unschedulable%3Dtrue&watch=true"))
+        assertThat(ResponseTrimmer.forRequest("GET", URI.create(nodes + "fieldSelector=spec.unschedulable%3Dtrue&watch=true"))
                         .orElseThrow()
                         .read(event + ",\"spec\":{\"taints\":[]}}}"))
                 .isEqualTo(event + "}}\n");
-        assertThat(Trimmer.of("GET", URI.create(nodes + "limit=50"))).isEmpty();
+        assertThat(ResponseTrimmer.forRequest("GET", URI.create(nodes + "limit=50"))).isEmpty();
     }
 
     /** Without a configuration, the lock could move to other nodes while its pods run. */
@@ -324,7 +324,7 @@ class TrimmerTest {
     })
     void foreignObjectsReachNoCache(String kind, String own, String other) throws IOException {
         String foreign = ours(kind).replace(own, other);
-        Trimmer watch = trimmer("GET", kind + "?watch=true");
+        ResponseTrimmer watch = trimmer("GET", kind + "?watch=true");
 
         assertThat(listed(kind, foreign)).isEmpty();
         assertThat(watch.read("{\"type\":\"ADDED\",\"object\":" + foreign + "}"))
@@ -346,7 +346,7 @@ class TrimmerTest {
     @Test
     void anAnswerMayArriveByteByByte() throws IOException {
         String set = "{\"spec\":{\"a\\\"\":[\"ä€😀\\u003c\\n\\\\\\/\",-1.5e3,true,null,[],{}]}}";
-        Trimmer trimmer = trimmer("GET", "redisnodesets/s");
+        ResponseTrimmer trimmer = trimmer("GET", "redisnodesets/s");
         StringBuilder read = new StringBuilder();
 
         for (byte next : set.getBytes(UTF_8)) {
