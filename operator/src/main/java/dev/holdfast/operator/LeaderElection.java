@@ -294,7 +294,7 @@ final class LeaderElection implements AutoCloseable {
         try (ReconcileLoops loops = loopsFactory.apply(client);
                 InterimReconciler interimReconciler = new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::canRoute);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
-                    loops.watches.logStale();
+                    loops.watchTracker.logStale();
                     if (!won.get()) {
                         loops.pollRedisAsStandby(interimReconciler.mayLeaderBeLost());
                     } else if (leading && isolation.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
@@ -377,9 +377,9 @@ final class LeaderElection implements AutoCloseable {
      */
     private boolean awaitCaches(ReconcileLoops loops, AtomicBoolean lost) {
         long began = System.nanoTime();
-        loops.watches.ping();
+        loops.watchTracker.pingAll();
         while (!lost.get() && !closed && !wasEtcdRestored) {
-            if (loops.watches.haveCaughtUpWith(began)) {
+            if (loops.watchTracker.haveCaughtUpWith(began)) {
                 return true;
             }
             if (System.nanoTime() - began > STALE_LEASE_AGE.toNanos()) {

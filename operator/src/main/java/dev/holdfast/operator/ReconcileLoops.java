@@ -20,7 +20,7 @@ import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleasingClient;
 import dev.holdfast.operator.trimming.TrimmingFactory;
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.WatchTracker;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -59,7 +59,7 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
     final ReconcileThreads threads = new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
-    final Watches watches = new Watches(System::nanoTime);
+    final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
     final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
     final NodeSetReconciler nodeSetReconciler;
@@ -95,7 +95,7 @@ final class ReconcileLoops implements AutoCloseable {
             NodeSetSettings settings,
             Map<String, Object> ownNodeSet,
             Metrics metrics) {
-        this.client = clientBuilder.withHttpClientFactory(TrimmingFactory.reportingTo(watches))
+        this.client = clientBuilder.withHttpClientFactory(TrimmingFactory.reportingTo(watchTracker))
                 .build();
         this.skippedNamespaces = watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
         Set<String> served = readableNamespaces(watched);
@@ -121,13 +121,13 @@ final class ReconcileLoops implements AutoCloseable {
                 sharedSets,
                 directoryContext -> new TenantDirectory(directoryContext, yieldingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
-                watches::areCurrent,
+                watchTracker::areCurrent,
                 settings);
         this.lockReconciler = new LockReconciler(
                 client,
                 wallClock,
                 System::nanoTime,
-                watches,
+                watchTracker,
                 settings,
                 namespaceNodeSets::getOrCreateNodes,
                 namespaceNodeSets::ensureLeaseBoundCovers,
@@ -160,7 +160,7 @@ final class ReconcileLoops implements AutoCloseable {
 
         @Override
         public long cacheOutageCount() {
-            return watches.outages();
+            return watchTracker.outageCount();
         }
 
         @Override
@@ -234,12 +234,12 @@ final class ReconcileLoops implements AutoCloseable {
      * and draws no conclusions about pods from its caches.
      */
     boolean hasCurrentCaches() {
-        return canRoute() && watches.areCurrent();
+        return canRoute() && watchTracker.areCurrent();
     }
 
     /** Whether the caches needed to route traffic to the holders are up to date. If not, the replica writes nothing. */
     boolean canRoute() {
-        return areCachesFilled && !isClosed.get() && watches.canRoute();
+        return areCachesFilled && !isClosed.get() && watchTracker.areRoutingWatchesCurrent();
     }
 
     private boolean awaitRoutingCaches() {

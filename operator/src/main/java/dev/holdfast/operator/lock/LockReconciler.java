@@ -18,7 +18,7 @@ import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.WatchTracker;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -59,14 +59,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final ResourceCounter<DistributedLock> locksWithUnguardedPods =
             new ResourceCounter<>(DegradedCondition::statusShowsPodsWithoutLock);
     private final LockReconciliation.Dependencies dependencies;
-    private final Watches watches;
+    private final WatchTracker watchTracker;
 
     /**
      * Creates the reconciler, which serves all locks and is called from many threads.
      *
      * @param wallClock for the timestamps in a status
      * @param nanoClock monotonic, in nanoseconds
-     * @param watches tracks which caches are current
+     * @param watchTracker tracks which caches are current
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param extendQuarantine called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
@@ -79,14 +79,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
-            Watches watches,
+            WatchTracker watchTracker,
             NodeSetSettings nodeSets,
             Function<String, NodeSetResolution> clusterNodes,
             BiConsumer<String, List<Secret>> extendQuarantine,
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             LockAdmin lockAdmin,
             SharedSets sharedSets) {
-        this.watches = watches;
+        this.watchTracker = watchTracker;
         LiveReads reads = new LiveReads(client);
         EventRecorder events = new EventRecorder(client, wallClock);
         PodPatches patches = new PodPatches(client, wallClock);
@@ -95,14 +95,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSets,
                 clusterNodes,
                 sharedSets,
-                new NodeSetMigration(new LeaseExpiryWait(nanoClock, watches::outages)));
+                new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)));
         this.eventSources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, lockAdmin);
         this.locksWithoutWorker = new ResourceCounter<>(eventSources::hasHolderWithoutWorker);
         this.dependencies = new LockReconciliation.Dependencies(
                 wallClock,
                 choice,
                 sharedSets,
-                new ShardMigration(new LeaseExpiryWait(nanoClock, watches::outages)),
+                new ShardMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)),
                 new PauseController(lockAdmin, patches, nanoClock),
                 lockAdmin,
                 nodeSets,
@@ -160,7 +160,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return DeletionErrors.runIgnoringDeletion(
                 context.getClient(),
                 lock,
-                () -> watches.areCurrent()
+                () -> watchTracker.areCurrent()
                         ? steps.run(eventSources.nodeSets())
                                 .map(done::rescheduleAfter)
                                 .orElse(done)

@@ -170,7 +170,7 @@ final class LockReconciliation {
 
     /**
      * Runs only the steps that route traffic to the holders, hand the lock over, and update the holders in the status.
-     * This is for when some caches are stale: it needs only those that {@code Watches.canRoute} checks, and uses the
+     * This is for when some caches are stale: it needs only those that {@code WatchTracker.canRoute} checks, and uses the
      * last known Redis nodes. Returns the delay until the next reconciliation.
      */
     Duration runWithStaleCaches(ResourceCache<RedisNodeSet> knownSets) {

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.trimming;
 
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.WatchTracker;
 import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.http.HttpClient;
@@ -21,15 +21,15 @@ public final class TrimmingFactory implements HttpClient.Factory {
     }
 
     /** Returns a factory whose clients always trim, and report the state of their watches to the given tracker. */
-    public static HttpClient.Factory reportingTo(Watches watches) {
-        return new AlwaysTrimmingFactory(watches);
+    public static HttpClient.Factory reportingTo(WatchTracker watchTracker) {
+        return new AlwaysTrimmingFactory(watchTracker);
     }
 
     @Override
     public HttpClient.Builder newBuilder(Config config) {
         boolean trims =
                 config.getCustomHeaders() != null && config.getCustomHeaders().containsKey(TRIMMING_MARKER_HEADER);
-        HttpClient.Factory factory = trims ? reportingTo(new Watches(System::nanoTime)) : new JdkHttpClientFactory();
+        HttpClient.Factory factory = trims ? reportingTo(new WatchTracker(System::nanoTime)) : new JdkHttpClientFactory();
         return factory.newBuilder(config);
     }
 
@@ -46,15 +46,15 @@ public final class TrimmingFactory implements HttpClient.Factory {
 
     private static final class AlwaysTrimmingFactory extends JdkHttpClientFactory {
 
-        private final Watches watches;
+        private final WatchTracker watchTracker;
 
-        AlwaysTrimmingFactory(Watches watches) {
-            this.watches = watches;
+        AlwaysTrimmingFactory(WatchTracker watchTracker) {
+            this.watchTracker = watchTracker;
         }
 
         @Override
         protected java.net.http.HttpClient.Builder createNewHttpClientBuilder() {
-            return new TrimmingHttpClient.TrimmingBuilder(super.createNewHttpClientBuilder(), watches);
+            return new TrimmingHttpClient.TrimmingBuilder(super.createNewHttpClientBuilder(), watchTracker);
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.holdfast.operator.trimming;
 
-import dev.holdfast.operator.watches.PingedWatch;
-import dev.holdfast.operator.watches.TimedBody;
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.PingingWatchListener;
+import dev.holdfast.operator.watches.IdleTimeoutBodySubscriber;
+import dev.holdfast.operator.watches.WatchTracker;
 import java.io.IOException;
 import java.net.Authenticator;
 import java.net.CookieHandler;
@@ -27,15 +27,15 @@ import javax.net.ssl.SSLParameters;
 final class TrimmingHttpClient extends HttpClient {
 
     private final HttpClient delegate;
-    private final Watches watches;
+    private final WatchTracker watchTracker;
 
-    private TrimmingHttpClient(HttpClient delegate, Watches watches) {
+    private TrimmingHttpClient(HttpClient delegate, WatchTracker watchTracker) {
         this.delegate = delegate;
-        this.watches = watches;
+        this.watchTracker = watchTracker;
     }
 
     private <T> BodyHandler<T> wrapBodyHandler(HttpRequest request, BodyHandler<T> bodyHandler) {
-        return TimedBody.handler(request, trimmingBodyHandler(request, bodyHandler), watches);
+        return IdleTimeoutBodySubscriber.handler(request, trimmingBodyHandler(request, bodyHandler), watchTracker);
     }
 
     private static <T> BodyHandler<T> trimmingBodyHandler(HttpRequest request, BodyHandler<T> bodyHandler) {
@@ -54,24 +54,24 @@ final class TrimmingHttpClient extends HttpClient {
     @Override
     public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> bodyHandler)
             throws IOException, InterruptedException {
-        return delegate.send(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler));
+        return delegate.send(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(HttpRequest request, BodyHandler<T> bodyHandler) {
-        return delegate.sendAsync(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler));
+        return delegate.sendAsync(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(
             HttpRequest request, BodyHandler<T> bodyHandler, PushPromiseHandler<T> pushes) {
-        return delegate.sendAsync(TimedBody.shorten(request), wrapBodyHandler(request, bodyHandler), pushes);
+        return delegate.sendAsync(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler), pushes);
     }
 
     @Override
     public WebSocket.Builder newWebSocketBuilder() {
         return new TrimmingWatchListener.Builder(
-                delegate.newWebSocketBuilder().connectTimeout(PingedWatch.HANDSHAKE_TIMEOUT), watches);
+                delegate.newWebSocketBuilder().connectTimeout(PingingWatchListener.HANDSHAKE_TIMEOUT), watchTracker);
     }
 
     @Override
@@ -119,7 +119,7 @@ final class TrimmingHttpClient extends HttpClient {
         return delegate.executor();
     }
 
-    record TrimmingBuilder(Builder delegate, Watches watches) implements Builder {
+    record TrimmingBuilder(Builder delegate, WatchTracker watches) implements Builder {
 
         @Override
         public HttpClient build() {

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.trimming;
 
-import dev.holdfast.operator.watches.PingedWatch;
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.PingingWatchListener;
+import dev.holdfast.operator.watches.WatchTracker;
 import java.net.URI;
 import java.net.http.WebSocket;
 import java.nio.ByteBuffer;
@@ -55,11 +55,11 @@ final class TrimmingWatchListener implements WebSocket.Listener {
     }
 
     /** Builds WebSockets that are pinged, and whose events are trimmed. */
-    record Builder(WebSocket.Builder delegateBuilder, Watches watches) implements WebSocket.Builder {
+    record Builder(WebSocket.Builder delegateBuilder, WatchTracker watches) implements WebSocket.Builder {
 
         @Override
         public CompletableFuture<WebSocket> buildAsync(URI uri, WebSocket.Listener delegate) {
-            return PingedWatch.open(
+            return PingingWatchListener.open(
                     delegateBuilder,
                     uri,
                     ResponseTrimmer.forRequest("GET", uri)

@@ -18,19 +18,19 @@ final class IdleTimeout {
      * Maximum time between two ticks. Jitter shortens each by up to a quarter, so that the watches neither ping nor
      * reconnect all at once.
      */
-    private static final Duration PERIOD = Duration.ofSeconds(2);
+    private static final Duration MAX_TICK_INTERVAL = Duration.ofSeconds(2);
 
-    private static final int SILENT_PERIODS = 6;
+    private static final int MAX_IDLE_TICKS = 6;
 
-    private final AtomicInteger silentPeriods = new AtomicInteger();
+    private final AtomicInteger idleTicks = new AtomicInteger();
     private final CountDownLatch stopped = new CountDownLatch(1);
 
-    void start(Runnable eachPeriod, Consumer<HttpTimeoutException> onTimeout) {
+    void start(Runnable onTick, Consumer<HttpTimeoutException> onTimeout) {
         Thread.ofVirtual().name("idle-timeout").start(() -> {
             try {
-                while (!stopped.await(nextPeriod(), TimeUnit.NANOSECONDS)) {
-                    if (silentPeriods.incrementAndGet() < SILENT_PERIODS) {
-                        eachPeriod.run();
+                while (!stopped.await(nextTickDelayNanos(), TimeUnit.NANOSECONDS)) {
+                    if (idleTicks.incrementAndGet() < MAX_IDLE_TICKS) {
+                        onTick.run();
                     } else if (stop()) {
                         onTimeout.accept(new HttpTimeoutException("the API server has gone silent on this connection"));
                     }
@@ -41,13 +41,13 @@ final class IdleTimeout {
         });
     }
 
-    private static long nextPeriod() {
-        return ThreadLocalRandom.current().nextLong(PERIOD.toNanos() * 3 / 4, PERIOD.toNanos());
+    private static long nextTickDelayNanos() {
+        return ThreadLocalRandom.current().nextLong(MAX_TICK_INTERVAL.toNanos() * 3 / 4, MAX_TICK_INTERVAL.toNanos());
     }
 
     /** Restarts the timeout. Call it whenever data arrives. */
     void reset() {
-        silentPeriods.set(0);
+        idleTicks.set(0);
     }
 
     /** Stops the timer. Returns true only if it was still running, so false after a timeout or an earlier call. */

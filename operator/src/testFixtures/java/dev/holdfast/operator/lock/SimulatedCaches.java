@@ -3,13 +3,13 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.watches.OfflineWatch;
-import dev.holdfast.operator.watches.Watches;
+import dev.holdfast.operator.watches.WatchTracker;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Map;
 
 /**
- * The simulated informer caches of one operator replica, from their initial list on. The real {@link Watches} decides
+ * The simulated informer caches of one operator replica, from their initial list on. The real {@link WatchTracker} decides
  * whether they are up to date.
  */
 final class SimulatedCaches {
@@ -19,7 +19,7 @@ final class SimulatedCaches {
 
     private static final int MAX_WATCH_TIMEOUT = 40;
 
-    final Watches watches;
+    final WatchTracker watchTracker;
     DistributedLock lock;
     List<Pod> pods;
     long podsVersion;
@@ -42,7 +42,7 @@ final class SimulatedCaches {
 
         Informer(String resource) {
             this.resource = resource;
-            this.watch = new OfflineWatch(watches, resource);
+            this.watch = new OfflineWatch(watchTracker, resource);
         }
 
         /** The fault hits the server that the watch is on. Each renewal then picks one of two servers. */
@@ -67,7 +67,7 @@ final class SimulatedCaches {
     SimulatedCaches(SimulatedWorld world, String replica) {
         this.world = world;
         this.replica = replica;
-        this.watches = new Watches(world.time()::nanos);
+        this.watchTracker = new WatchTracker(world.time()::nanos);
         this.informers = FaultSchedule.WATCHED_RESOURCES.stream().map(Informer::new).toList();
         this.lock = world.api().lock();
         this.pods = world.api().pods();
@@ -76,7 +76,7 @@ final class SimulatedCaches {
     }
 
     boolean canRoute() {
-        return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES ? watches.areCurrent() : watches.canRoute();
+        return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES ? watchTracker.areCurrent() : watchTracker.areRoutingWatchesCurrent();
     }
 
     /** Delivers the events of the watches that work. Returns whether one starts a reconciliation, which a new status does not. */

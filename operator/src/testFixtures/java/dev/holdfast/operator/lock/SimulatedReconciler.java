@@ -66,7 +66,7 @@ final class SimulatedReconciler {
 
     /** One second of the leader's work. */
     void stepAsLeader() {
-        if (caches.watches.areCurrent() && hasQuorum != reachesRedis()) {
+        if (caches.watchTracker.areCurrent() && hasQuorum != reachesRedis()) {
             hasQuorum = reachesRedis();
             onEvent();
         }
@@ -76,7 +76,7 @@ final class SimulatedReconciler {
         }
         dueAt = world.time().nanos() + RESYNC_PERIOD.toNanos();
         try {
-            if (caches.watches.areCurrent()) {
+            if (caches.watchTracker.areCurrent()) {
                 run(caches.lock);
             } else {
                 routeOnly(caches.lock);

@@ -99,7 +99,7 @@ final class SimulatedReplicas {
         int now = world.now();
         renewedAt = now;
         loops.reconciler.stepAsLeader();
-        if (loops.caches.watches.areCurrent() && loops.reconciler.hasQuorum()) {
+        if (loops.caches.watchTracker.areCurrent() && loops.reconciler.hasQuorum()) {
             hasMarker = true;
         }
         invariants.onLeader(new TrafficInvariants.LeaderCapabilities(

@@ -1,18 +1,18 @@
 package dev.holdfast.operator.watches;
 
-/** A watch in {@link Watches} without a connection, for simulations in other packages. */
+/** A watch in {@link WatchTracker} without a connection, for simulations in other packages. */
 public final class OfflineWatch {
 
-    private final Watches watches;
-    private final Watches.Watch watch;
+    private final WatchTracker watchTracker;
+    private final WatchTracker.TrackedWatch watch;
 
-    public OfflineWatch(Watches watches, String resource) {
-        this.watches = watches;
-        this.watch = watches.add("/api/v1/" + resource, () -> true, () -> {});
+    public OfflineWatch(WatchTracker watchTracker, String resource) {
+        this.watchTracker = watchTracker;
+        this.watch = watchTracker.register("/api/v1/" + resource, () -> true, () -> {});
     }
 
     /** The API server responds to a ping now. */
     public void pong() {
-        watch.confirm(watches.now());
+        watch.confirmDeliveredUpTo(watchTracker.nowNanos());
     }
 }

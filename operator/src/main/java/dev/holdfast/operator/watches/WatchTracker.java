@@ -16,84 +16,84 @@ import org.slf4j.LoggerFactory;
  * informer resumes a watch that has closed, so a closed watch is tracked until the next one on the same path replaces
  * it. Times are monotonic, in nanoseconds. Thread-safe.
  */
-public final class Watches {
+public final class WatchTracker {
 
-    private static final Logger log = LoggerFactory.getLogger(Watches.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.watches.Watches");
 
     /**
      * Time without a response after which a watch is stale. It is long enough for the routine reconnect of a watch, and
      * shorter than the time after which a pod counts as not reporting.
      */
-    static final Duration MAX_AGE = Duration.ofSeconds(6);
+    static final Duration STALENESS_THRESHOLD = Duration.ofSeconds(6);
 
     /**
      * How long confirmations of a resumed watch are ignored. It first replays the events that it has missed, and a pong
      * could overtake them.
      */
-    static final Duration CATCH_UP = Duration.ofSeconds(1);
+    static final Duration CATCH_UP_PERIOD = Duration.ofSeconds(1);
 
     /**
      * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
      * stop the routing.
      */
-    private static final Pattern FOR_ROUTING = Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
+    private static final Pattern ROUTING_WATCH_PATHS = Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
 
     private final LongSupplier nanoClock;
-    private final List<Watch> watches = new ArrayList<>();
-    private long outages;
-    private List<String> logged = List.of();
+    private final List<TrackedWatch> watches = new ArrayList<>();
+    private long outageCount;
+    private List<String> lastLoggedStalePaths = List.of();
 
-    public Watches(LongSupplier nanoClock) {
+    public WatchTracker(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
 
     /** The freshness of one watch request that the API server has accepted. */
-    final class Watch {
+    final class TrackedWatch {
         private final String path;
         private final BooleanSupplier isOpen;
         private final Runnable ping;
-        private long currentAt = now();
-        private long caughtUpAt = currentAt;
+        private long confirmedUpToNanos = nowNanos();
+        private long catchUpEndNanos = confirmedUpToNanos;
 
-        private Watch(String path, BooleanSupplier isOpen, Runnable ping) {
+        private TrackedWatch(String path, BooleanSupplier isOpen, Runnable ping) {
             this.path = path;
             this.isOpen = isOpen;
             this.ping = ping;
         }
 
         private boolean isStale() {
-            return now() - currentAt > MAX_AGE.toNanos();
+            return nowNanos() - confirmedUpToNanos > STALENESS_THRESHOLD.toNanos();
         }
 
         /** Records that the watch has delivered all events that the API server had sent by this time. */
-        void confirm(long time) {
-            synchronized (Watches.this) {
-                if (time - caughtUpAt >= 0 && time - currentAt > 0) {
-                    outages += isStale() ? 1 : 0;
-                    currentAt = time;
+        void confirmDeliveredUpTo(long timeNanos) {
+            synchronized (WatchTracker.this) {
+                if (timeNanos - catchUpEndNanos >= 0 && timeNanos - confirmedUpToNanos > 0) {
+                    outageCount += isStale() ? 1 : 0;
+                    confirmedUpToNanos = timeNanos;
                 }
             }
         }
     }
 
-    long now() {
+    long nowNanos() {
         return nanoClock.getAsLong();
     }
 
     /**
      * Starts to track a new watch. If it resumes a closed watch on the same path, it inherits that one's freshness.
      *
-     * @param ping sends a ping that leads to {@link Watch#confirm}; must not block
+     * @param ping sends a ping that leads to {@link TrackedWatch#confirmDeliveredUpTo}; must not block
      */
-    synchronized Watch add(String path, BooleanSupplier isOpen, Runnable ping) {
-        Watch watch = new Watch(path, isOpen, ping);
-        Optional<Watch> resumed = watches.stream()
+    synchronized TrackedWatch register(String path, BooleanSupplier isOpen, Runnable ping) {
+        TrackedWatch watch = new TrackedWatch(path, isOpen, ping);
+        Optional<TrackedWatch> resumed = watches.stream()
                 .filter(it -> it.path.equals(path) && !it.isOpen.getAsBoolean())
                 .findFirst();
         if (resumed.isPresent()) {
             watches.remove(resumed.get());
-            watch.currentAt = resumed.get().currentAt;
-            watch.caughtUpAt += CATCH_UP.toNanos();
+            watch.confirmedUpToNanos = resumed.get().confirmedUpToNanos;
+            watch.catchUpEndNanos += CATCH_UP_PERIOD.toNanos();
         }
         watches.add(watch);
         return watch;
@@ -114,46 +114,46 @@ public final class Watches {
 
     /** Whether all watches have responded within the last six seconds. */
     public synchronized boolean areCurrent() {
-        return stale().findAny().isEmpty();
+        return staleWatches().findAny().isEmpty();
     }
 
     /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
-    public synchronized boolean canRoute() {
-        return stale().noneMatch(it -> FOR_ROUTING.matcher(it.path).matches());
+    public synchronized boolean areRoutingWatchesCurrent() {
+        return staleWatches().noneMatch(it -> ROUTING_WATCH_PATHS.matcher(it.path).matches());
     }
 
     /** Whether routing is possible, and every watch that is not stale has delivered all events up to this time. */
-    public synchronized boolean haveCaughtUpWith(long time) {
-        return canRoute() && watches.stream().allMatch(it -> it.currentAt - time >= 0 || it.isStale());
+    public synchronized boolean haveCaughtUpWith(long timeNanos) {
+        return areRoutingWatchesCurrent() && watches.stream().allMatch(it -> it.confirmedUpToNanos - timeNanos >= 0 || it.isStale());
     }
 
-    private Stream<Watch> stale() {
-        return watches.stream().filter(Watch::isStale);
+    private Stream<TrackedWatch> staleWatches() {
+        return watches.stream().filter(TrackedWatch::isStale);
     }
 
     /** Logs the paths of the stale watches, if they have changed since the last call. */
     public synchronized void logStale() {
-        List<String> paths = stale().map(it -> it.path).distinct().sorted().toList();
-        if (!paths.isEmpty() && !paths.equals(logged)) {
+        List<String> paths = staleWatches().map(it -> it.path).distinct().sorted().toList();
+        if (!paths.isEmpty() && !paths.equals(lastLoggedStalePaths)) {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))
                     .log("these watches do not respond, so this replica "
-                            + (canRoute() ? "only shows and routes to the holders" : "changes nothing")
+                            + (areRoutingWatchesCurrent() ? "only shows and routes to the holders" : "changes nothing")
                             + "; check the API server's log, and the operator's rights");
         }
-        logged = paths;
+        lastLoggedStalePaths = paths;
     }
 
     /**
      * Returns how often a stale watch has recovered. The count increases before the caches are reported current again.
      */
-    public synchronized long outages() {
-        return outages;
+    public synchronized long outageCount() {
+        return outageCount;
     }
 
     /** Pings all watches now, instead of at their next tick within two seconds. Does not block. */
-    public void ping() {
-        List<Watch> all;
+    public void pingAll() {
+        List<TrackedWatch> all;
         synchronized (this) {
             all = List.copyOf(watches);
         }

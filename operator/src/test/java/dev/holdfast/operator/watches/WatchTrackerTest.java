@@ -8,44 +8,44 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class WatchesTest {
+class WatchTrackerTest {
 
     private long now = Long.MAX_VALUE;
-    private final Watches watches = new Watches(() -> now);
+    private final WatchTracker watchTracker = new WatchTracker(() -> now);
     private final AtomicBoolean isOpen = new AtomicBoolean(true);
-    private final Watches.Watch pods = watches.add("pods", isOpen::get, () -> {});
+    private final WatchTracker.TrackedWatch pods = watchTracker.register("pods", isOpen::get, () -> {});
 
     private void pass(int seconds) {
         now += TimeUnit.SECONDS.toNanos(seconds);
     }
 
-    private Watches.Watch open(String path) {
-        return watches.add(path, () -> true, () -> {});
+    private WatchTracker.TrackedWatch open(String path) {
+        return watchTracker.register(path, () -> true, () -> {});
     }
 
     @Test
     void oneSilentWatchMakesTheCachesStaleEvenBesideAnotherOnItsPath() {
-        Watches.Watch other = open("pods");
+        WatchTracker.TrackedWatch other = open("pods");
         pass(7);
-        other.confirm(now);
-        assertThat(watches.areCurrent()).isFalse();
+        other.confirmDeliveredUpTo(now);
+        assertThat(watchTracker.areCurrent()).isFalse();
 
-        pods.confirm(now);
-        assertThat(watches.areCurrent()).isTrue();
+        pods.confirmDeliveredUpTo(now);
+        assertThat(watchTracker.areCurrent()).isTrue();
     }
 
     @Test
     void aResumedWatchCountsWhenItHasCaughtUp() {
         isOpen.set(false);
         pass(60);
-        Watches.Watch resumed = open("pods");
-        resumed.confirm(now);
-        assertThat(watches.areCurrent()).isFalse();
+        WatchTracker.TrackedWatch resumed = open("pods");
+        resumed.confirmDeliveredUpTo(now);
+        assertThat(watchTracker.areCurrent()).isFalse();
 
         pass(1);
-        resumed.confirm(now);
-        assertThat(watches.areCurrent()).isTrue();
-        assertThat(watches.outages()).isEqualTo(1);
+        resumed.confirmDeliveredUpTo(now);
+        assertThat(watchTracker.areCurrent()).isTrue();
+        assertThat(watchTracker.outageCount()).isEqualTo(1);
     }
 
     @Test
@@ -53,12 +53,12 @@ class WatchesTest {
         pass(2);
         isOpen.set(false);
         pass(1);
-        Watches.Watch resumed = open("pods");
+        WatchTracker.TrackedWatch resumed = open("pods");
         pass(2);
-        assertThat(watches.areCurrent()).isTrue();
+        assertThat(watchTracker.areCurrent()).isTrue();
 
-        resumed.confirm(now);
-        assertThat(watches.outages()).isZero();
+        resumed.confirmDeliveredUpTo(now);
+        assertThat(watchTracker.outageCount()).isZero();
     }
 
     @Test
@@ -66,20 +66,20 @@ class WatchesTest {
         pass(1);
         long pinged = now;
         pass(1);
-        pods.confirm(pinged);
+        pods.confirmDeliveredUpTo(pinged);
 
-        assertThat(watches.haveCaughtUpWith(pinged)).isTrue();
-        assertThat(watches.haveCaughtUpWith(now)).isFalse();
+        assertThat(watchTracker.haveCaughtUpWith(pinged)).isTrue();
+        assertThat(watchTracker.haveCaughtUpWith(now)).isFalse();
     }
 
     @ParameterizedTest
     @CsvSource({"/api/v1/namespaces/shop/pods, true", "/api/v1/nodes, true", "/api/v1/pods, false"})
     void aForbiddenWatchOfOneNamespaceIsLeftOutUnlessAllWatchesAreDown(String path, boolean isLeftOut) {
-        Watches own = new Watches(() -> now);
-        own.add(path, () -> false, () -> {});
+        WatchTracker own = new WatchTracker(() -> now);
+        own.register(path, () -> false, () -> {});
         pass(60);
         own.onForbidden(path);
-        own.add("locks", () -> true, () -> {});
+        own.register("locks", () -> true, () -> {});
         assertThat(own.areCurrent()).isFalse();
 
         own.onForbidden(path);
@@ -99,10 +99,10 @@ class WatchesTest {
     void routingAndANewLeaderWaitOnlyForTheWatchesThatRoutingReads(String broken, boolean canRoute) {
         open(broken);
         pass(7);
-        pods.confirm(now);
+        pods.confirmDeliveredUpTo(now);
 
-        assertThat(watches.areCurrent()).isFalse();
-        assertThat(watches.canRoute()).isEqualTo(canRoute);
-        assertThat(watches.haveCaughtUpWith(now)).isEqualTo(canRoute);
+        assertThat(watchTracker.areCurrent()).isFalse();
+        assertThat(watchTracker.areRoutingWatchesCurrent()).isEqualTo(canRoute);
+        assertThat(watchTracker.haveCaughtUpWith(now)).isEqualTo(canRoute);
     }
 }

@@ -17,69 +17,69 @@ import java.util.concurrent.Flow;
  * <p>Such a body can also be a watch: an informer whose first WebSocket fails uses plain HTTP from then on. HTTP has no
  * ping, so the API server is asked to end each such watch after a few seconds, which proves that the connection works.
  */
-public final class TimedBody<T> implements BodySubscriber<T> {
+public final class IdleTimeoutBodySubscriber<T> implements BodySubscriber<T> {
 
     /**
      * How long a watch over plain HTTP lasts. It must exceed two seconds, because Fabric8 relists after a shorter one.
      */
-    private static final Duration WATCH = Duration.ofSeconds(4);
+    private static final Duration HTTP_WATCH_DURATION = Duration.ofSeconds(4);
 
-    private final BodySubscriber<T> reader;
-    private final IdleTimeout idle;
-    private final Runnable onEnd;
+    private final BodySubscriber<T> delegate;
+    private final IdleTimeout idleTimeout;
+    private final Runnable onCompleted;
 
-    private TimedBody(BodySubscriber<T> reader, IdleTimeout idle, Runnable onEnd) {
-        this.reader = reader;
-        this.idle = idle;
-        this.onEnd = onEnd;
+    private IdleTimeoutBodySubscriber(BodySubscriber<T> delegate, IdleTimeout idleTimeout, Runnable onCompleted) {
+        this.delegate = delegate;
+        this.idleTimeout = idleTimeout;
+        this.onCompleted = onCompleted;
     }
 
     /** Limits an informer's watch request to a few seconds. Returns any other request unchanged. */
-    public static HttpRequest shorten(HttpRequest request) {
-        if (!isOfInformer(request)) {
+    public static HttpRequest limitWatchDuration(HttpRequest request) {
+        if (!isInformerWatch(request)) {
             return request;
         }
         return HttpRequest.newBuilder(request, (_, _) -> true)
-                .uri(endingAfter(WATCH.toSeconds(), request.uri()))
-                .timeout(WATCH.multipliedBy(2))
+                .uri(withTimeoutSeconds(HTTP_WATCH_DURATION.toSeconds(), request.uri()))
+                .timeout(HTTP_WATCH_DURATION.multipliedBy(2))
                 .build();
     }
 
     /**
      * Returns the URI of a watch with its {@code timeoutSeconds} replaced, after which the API server ends the watch.
      */
-    static URI endingAfter(long seconds, URI watch) {
+    static URI withTimeoutSeconds(long seconds, URI watch) {
         return URI.create(watch.toString().replaceFirst("timeoutSeconds=\\d+", "timeoutSeconds=" + seconds));
     }
 
-    private static boolean isOfInformer(HttpRequest request) {
+    private static boolean isInformerWatch(HttpRequest request) {
         return String.valueOf(request.uri().getRawQuery()).contains("allowWatchBookmarks=true");
     }
 
-    public static <T> BodyHandler<T> handler(HttpRequest request, BodyHandler<T> reader, Watches watches) {
+    public static <T> BodyHandler<T> handler(HttpRequest request, BodyHandler<T> delegate, WatchTracker watchTracker) {
         return response -> {
-            IdleTimeout idle = new IdleTimeout();
+            IdleTimeout idleTimeout = new IdleTimeout();
             String path = request.uri().getPath();
             if (response.statusCode() == HttpURLConnection.HTTP_FORBIDDEN
                     && request.method().equals("GET")) {
-                watches.onForbidden(path);
+                watchTracker.onForbidden(path);
             }
-            if (response.statusCode() != HttpURLConnection.HTTP_OK || !isOfInformer(request)) {
-                return new TimedBody<>(reader.apply(response), idle, () -> {});
+            if (response.statusCode() != HttpURLConnection.HTTP_OK || !isInformerWatch(request)) {
+                return new IdleTimeoutBodySubscriber<>(delegate.apply(response), idleTimeout, () -> {});
             }
-            Watches.Watch watch = watches.add(path, idle::isRunning, () -> {});
-            return new TimedBody<>(reader.apply(response), idle, () -> watch.confirm(watches.now()));
+            WatchTracker.TrackedWatch watch = watchTracker.register(path, idleTimeout::isRunning, () -> {});
+            return new IdleTimeoutBodySubscriber<>(delegate.apply(response), idleTimeout, () -> watch.confirmDeliveredUpTo(watchTracker.nowNanos()));
         };
     }
 
     @Override
     public CompletionStage<T> getBody() {
-        return reader.getBody();
+        return delegate.getBody();
     }
 
     @Override
     public void onSubscribe(Flow.Subscription source) {
-        reader.onSubscribe(new Flow.Subscription() {
+        delegate.onSubscribe(new Flow.Subscription() {
             @Override
             public void request(long parts) {
                 source.request(parts);
@@ -87,36 +87,36 @@ public final class TimedBody<T> implements BodySubscriber<T> {
 
             @Override
             public void cancel() {
-                idle.stop();
+                idleTimeout.stop();
                 source.cancel();
             }
         });
-        idle.start(() -> {}, timeout -> {
+        idleTimeout.start(() -> {}, timeout -> {
             source.cancel();
-            reader.onError(timeout);
+            delegate.onError(timeout);
         });
     }
 
     @Override
     public void onNext(List<ByteBuffer> parts) {
-        idle.reset();
-        if (idle.isRunning()) {
-            reader.onNext(parts);
+        idleTimeout.reset();
+        if (idleTimeout.isRunning()) {
+            delegate.onNext(parts);
         }
     }
 
     @Override
     public void onError(Throwable failure) {
-        if (idle.stop()) {
-            reader.onError(failure);
+        if (idleTimeout.stop()) {
+            delegate.onError(failure);
         }
     }
 
     @Override
     public void onComplete() {
-        if (idle.stop()) {
-            onEnd.run();
-            reader.onComplete();
+        if (idleTimeout.stop()) {
+            onCompleted.run();
+            delegate.onComplete();
         }
     }
 }

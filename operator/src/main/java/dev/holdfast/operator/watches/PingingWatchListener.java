@@ -22,46 +22,46 @@ import org.jspecify.annotations.Nullable;
  * 40 seconds, after which a load balancer can route the next one to another server. The API server sends a bookmark
  * before it ends a watch, so no relist follows.
  */
-public final class PingedWatch implements WebSocket.Listener {
+public final class PingingWatchListener implements WebSocket.Listener {
 
     /** Timeout of the WebSocket handshake. Fabric8 sets none for the first handshake of a watch. */
     public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final int CLOSED_ABNORMALLY = 1006;
+    private static final int ABNORMAL_CLOSURE_STATUS = 1006;
 
-    private final Watches watches;
+    private final WatchTracker watchTracker;
     private final String path;
-    private final WebSocket.Listener reader;
-    private final IdleTimeout idle = new IdleTimeout();
-    private volatile Watches.@Nullable Watch watch;
+    private final WebSocket.Listener delegate;
+    private final IdleTimeout idleTimeout = new IdleTimeout();
+    private volatile WatchTracker.@Nullable TrackedWatch watch;
 
-    private PingedWatch(Watches watches, String path, WebSocket.Listener reader) {
-        this.watches = watches;
+    private PingingWatchListener(WatchTracker watchTracker, String path, WebSocket.Listener delegate) {
+        this.watchTracker = watchTracker;
         this.path = path;
-        this.reader = reader;
+        this.delegate = delegate;
     }
 
     public static CompletableFuture<WebSocket> open(
-            WebSocket.Builder builder, URI uri, WebSocket.Listener reader, Watches watches) {
+            WebSocket.Builder builder, URI uri, WebSocket.Listener delegate, WatchTracker watchTracker) {
         return builder.buildAsync(
-                        TimedBody.endingAfter(ThreadLocalRandom.current().nextInt(30, 41), uri),
-                        new PingedWatch(watches, uri.getPath(), reader))
+                        IdleTimeoutBodySubscriber.withTimeoutSeconds(ThreadLocalRandom.current().nextInt(30, 41), uri),
+                        new PingingWatchListener(watchTracker, uri.getPath(), delegate))
                 .whenComplete((_, failure) -> {
                     if (failure != null
                             && failure.getCause() instanceof WebSocketHandshakeException refusal
                             && refusal.getResponse().statusCode() == HttpURLConnection.HTTP_FORBIDDEN) {
-                        watches.onForbidden(uri.getPath());
+                        watchTracker.onForbidden(uri.getPath());
                     }
                 });
     }
 
     @Override
     public void onOpen(WebSocket socket) {
-        watch = watches.add(path, () -> idle.isRunning() && !socket.isOutputClosed(), () -> ping(socket));
-        reader.onOpen(socket);
-        idle.start(() -> ping(socket), timeout -> {
+        watch = watchTracker.register(path, () -> idleTimeout.isRunning() && !socket.isOutputClosed(), () -> ping(socket));
+        delegate.onOpen(socket);
+        idleTimeout.start(() -> ping(socket), timeout -> {
             socket.abort();
-            reader.onError(socket, timeout);
+            delegate.onError(socket, timeout);
         });
     }
 
@@ -69,7 +69,7 @@ public final class PingedWatch implements WebSocket.Listener {
      * Sends a ping with the current time, which the pong echoes. A send failure is ignored: the idle timeout follows.
      */
     private void ping(WebSocket socket) {
-        var _ = socket.sendPing(ByteBuffer.allocate(Long.BYTES).putLong(0, watches.now()));
+        var _ = socket.sendPing(ByteBuffer.allocate(Long.BYTES).putLong(0, watchTracker.nowNanos()));
     }
 
     /**
@@ -78,9 +78,9 @@ public final class PingedWatch implements WebSocket.Listener {
      */
     @Override
     public @Nullable CompletionStage<?> onPong(WebSocket socket, ByteBuffer message) {
-        idle.reset();
+        idleTimeout.reset();
         if (message.remaining() == Long.BYTES) {
-            Objects.requireNonNull(watch).confirm(message.getLong());
+            Objects.requireNonNull(watch).confirmDeliveredUpTo(message.getLong());
         }
         socket.request(1);
         return null;
@@ -88,33 +88,33 @@ public final class PingedWatch implements WebSocket.Listener {
 
     @Override
     public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean isLast) {
-        idle.reset();
-        return reader.onText(socket, part, isLast);
+        idleTimeout.reset();
+        return delegate.onText(socket, part, isLast);
     }
 
     @Override
     public @Nullable CompletionStage<?> onBinary(WebSocket socket, ByteBuffer part, boolean isLast) {
-        idle.reset();
-        return reader.onBinary(socket, part, isLast);
+        idleTimeout.reset();
+        return delegate.onBinary(socket, part, isLast);
     }
 
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
-        if (status == CLOSED_ABNORMALLY) {
+        if (status == ABNORMAL_CLOSURE_STATUS) {
             // Report an error instead of a close. Fabric8 would try to echo this status, and would relist if the watch
             // had only just started.
             socket.abort();
             onError(socket, new EOFException("the connection of a watch was closed"));
         } else {
-            Objects.requireNonNull(watch).confirm(watches.now());
+            Objects.requireNonNull(watch).confirmDeliveredUpTo(watchTracker.nowNanos());
         }
-        return idle.stop() ? reader.onClose(socket, status, reason) : null;
+        return idleTimeout.stop() ? delegate.onClose(socket, status, reason) : null;
     }
 
     @Override
     public void onError(WebSocket socket, Throwable failure) {
-        if (idle.stop()) {
-            reader.onError(socket, failure);
+        if (idleTimeout.stop()) {
+            delegate.onError(socket, failure);
         }
     }
 }
