@@ -8,8 +8,8 @@ import dev.holdfast.operator.http.LimitedHttpServer;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.webhook.AdmissionHandler;
-import dev.holdfast.operator.webhook.ApiLookup;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
+import dev.holdfast.operator.webhook.ApiServerLookup;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import dev.holdfast.operator.webhook.WebhookServer;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.vertx.core.Vertx;
@@ -73,9 +73,9 @@ final class OperatorApp implements AutoCloseable {
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injection(),
-                        new ApiLookup(client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
+                        new ApiServerLookup(client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
                         metrics::countAdmission));
-        this.certificate = createServingCertificate(served -> webhook.present(served.chain(), served.key()));
+        this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
         this.leaderElection =
                 new LeaderElection(client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
         metrics.registerClockRecoveryCounter(redisClient);
@@ -107,7 +107,7 @@ final class OperatorApp implements AutoCloseable {
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
         if (installationRecord.load()
                 && installationRecord.isUpgraded()
-                && config.injection().autoCpu() == AutoCpu.UNLESS_UPGRADED) {
+                && config.injection().autoCpu() == AutoCpuMode.UNLESS_UPGRADED) {
             log.info(
                     "sidecars keep a CPU request of 10m, because Holdfast was upgraded, and can starve on a full Kubernetes node;"
                             + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");

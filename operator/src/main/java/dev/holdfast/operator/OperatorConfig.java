@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.webhook.InjectionSettings;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.time.Duration;
 import java.util.Arrays;
@@ -83,9 +83,9 @@ record OperatorConfig(
                         variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::parseBoolean),
                         variables.parse(
                                 "HOLDFAST_SIDECAR_AUTO_CPU",
-                                AutoCpu.NEVER,
+                                AutoCpuMode.NEVER,
                                 "NEVER, UNLESS_UPGRADED or ALWAYS",
-                                AutoCpu::valueOf),
+                                AutoCpuMode::valueOf),
                         variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::parseBoolean),
                         splitCommaSeparated(variables.getOrDefault("HOLDFAST_SIDECAR_PULL_SECRETS", ""))),
                 clusterNodeSet,

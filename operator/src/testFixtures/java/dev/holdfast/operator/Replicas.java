@@ -40,7 +40,7 @@ final class Replicas {
                         watched,
                         clusterNodeSet.isPresent(),
                         true,
-                        InjectionSettings.AutoCpu.NEVER,
+                        InjectionSettings.AutoCpuMode.NEVER,
                         true,
                         List.of()),
                 clusterNodeSet,

@@ -12,10 +12,10 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.trimming.ProxyVariableSource;
-import dev.holdfast.operator.webhook.Injection.Addition;
-import dev.holdfast.operator.webhook.Injection.Deny;
-import dev.holdfast.operator.webhook.Injection.Inject;
-import dev.holdfast.operator.webhook.Injection.Skip;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
+import dev.holdfast.operator.webhook.InjectionDecision.Deny;
+import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.Skip;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -44,41 +44,41 @@ public final class AdmissionHandler {
      * The time limit for deciding on a pod. It is shorter than the chart's minimum {@code webhook.timeoutSeconds}, so
      * that the pod's creator gets a reason instead of a timeout.
      */
-    private static final Duration PATIENCE = Duration.ofSeconds(4);
+    private static final Duration DECISION_TIMEOUT = Duration.ofSeconds(4);
 
     /**
      * The limit on JSON tokens in a request, far above that of any real pod. It protects the heap, because an empty
      * container is three characters of JSON but takes hundreds of bytes once parsed.
      */
-    private static final int MOST_TOKENS = 100_000;
+    private static final int MAX_JSON_TOKENS = 100_000;
 
     private final ObjectMapper json = JsonMapper.builder(JsonFactory.builder()
                     .streamReadConstraints(StreamReadConstraints.builder()
-                            .maxTokenCount(MOST_TOKENS)
+                            .maxTokenCount(MAX_JSON_TOKENS)
                             .build())
                     .build())
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .build();
     private final InjectionSettings settings;
-    private final Lookup lookup;
+    private final ClusterLookup lookup;
     private final PodInjector injector;
-    private final BiConsumer<String, String> count;
-    private final Duration patience;
+    private final BiConsumer<String, String> decisionCounter;
+    private final Duration decisionTimeout;
 
-    public AdmissionHandler(InjectionSettings settings, Lookup lookup, BiConsumer<String, String> count) {
-        this(settings, lookup, count, PATIENCE);
+    public AdmissionHandler(InjectionSettings settings, ClusterLookup lookup, BiConsumer<String, String> decisionCounter) {
+        this(settings, lookup, decisionCounter, DECISION_TIMEOUT);
     }
 
-    AdmissionHandler(InjectionSettings settings, Lookup lookup, BiConsumer<String, String> count, Duration patience) {
+    AdmissionHandler(InjectionSettings settings, ClusterLookup lookup, BiConsumer<String, String> decisionCounter, Duration decisionTimeout) {
         this.settings = settings;
         this.lookup = lookup;
         this.injector = new PodInjector(settings, lookup);
-        this.count = count;
-        this.patience = patience;
+        this.decisionCounter = decisionCounter;
+        this.decisionTimeout = decisionTimeout;
     }
 
     /** Returns the HTTP response for an AdmissionReview request body. May block on API server lookups. */
-    Answer handle(byte[] body) {
+    WebhookResponse handle(byte[] body) {
         JsonNode review;
         try {
             // Enable this check only here, because some of Fabric8's model deserializers leave trailing tokens.
@@ -86,37 +86,37 @@ public final class AdmissionHandler {
                     .with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(body);
         } catch (IOException e) {
-            return Answer.refusal(400, "the body is not a JSON document, or has more than " + MOST_TOKENS + " tokens");
+            return WebhookResponse.error(400, "the body is not a JSON document, or has more than " + MAX_JSON_TOKENS + " tokens");
         }
         if (!API_VERSION.equals(review.path("apiVersion").asText())
                 || !"AdmissionReview".equals(review.path("kind").asText())) {
-            return Answer.refusal(400, "send an AdmissionReview of " + API_VERSION);
+            return WebhookResponse.error(400, "send an AdmissionReview of " + API_VERSION);
         }
         JsonNode request = review.path("request");
         String uid = request.path("uid").asText();
         if (uid.isEmpty()) {
-            return Answer.refusal(400, "the AdmissionReview has no request.uid");
+            return WebhookResponse.error(400, "the AdmissionReview has no request.uid");
         }
         Optional<LockBinding> binding = LockBinding.decide(request, settings, lookup);
         if (binding.isPresent()) {
-            return Answer.review(bind(uid, request, binding.get()));
+            return WebhookResponse.ok(respondWithLockBinding(uid, request, binding.get()));
         }
-        Injection injection = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
-        count.accept(injection.decision(), injection.reasonName());
-        return Answer.review(write(uid, injection, isSecondReview(request.path("object"))));
+        InjectionDecision injectionDecision = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
+        decisionCounter.accept(injectionDecision.decisionName(), injectionDecision.reasonName());
+        return WebhookResponse.ok(respondWithPodDecision(uid, injectionDecision, isReinvocation(request.path("object"))));
     }
 
-    private String bind(String uid, JsonNode request, LockBinding binding) {
-        count.accept(LockBinding.DECISION, binding.reasonName());
+    private String respondWithLockBinding(String uid, JsonNode request, LockBinding binding) {
+        decisionCounter.accept(LockBinding.DECISION_NAME, binding.reasonName());
         log.atInfo()
                 .addKeyValue("namespace", request.path("namespace").asText())
                 .addKeyValue("lock", request.path("name").asText())
-                .addKeyValue("decision", LockBinding.DECISION)
+                .addKeyValue("decision", LockBinding.DECISION_NAME)
                 .addKeyValue("reason", binding.reasonName())
                 .log("lock admission decided");
-        var response = response(uid, true, LockBinding.DECISION + ' ' + binding.reasonName());
+        var response = baseResponse(uid, true, LockBinding.DECISION_NAME + ' ' + binding.reasonName());
         addPatch(response, binding.patch(request.path("object")));
-        return review(response);
+        return toReviewJson(response);
     }
 
     private static boolean isNewPod(JsonNode request) {
@@ -131,7 +131,7 @@ public final class AdmissionHandler {
      * a sidecar that is missing from {@code managedFields}, which the API server fills from the creator's request
      * before it calls any webhook.
      */
-    private static boolean isSecondReview(JsonNode pod) {
+    private static boolean isReinvocation(JsonNode pod) {
         JsonNode managers = pod.at("/metadata/managedFields");
         String sidecar = "/fieldsV1/f:spec/f:initContainers/k:{\"name\":\"" + PodContract.SIDECAR + "\"}";
         return !managers.isEmpty()
@@ -143,28 +143,28 @@ public final class AdmissionHandler {
                                 container.path("name").asText()));
     }
 
-    private Injection decide(JsonNode request) {
+    private InjectionDecision decide(JsonNode request) {
         Pod pod;
         try {
             pod = json.treeToValue(request.path("object"), Pod.class);
         } catch (JsonProcessingException e) {
-            return failure(request, e);
+            return denyOnInternalError(request, e);
         }
         if (pod == null || pod.getMetadata() == null || pod.getSpec() == null) {
-            return failure(request, new IllegalArgumentException("a pod without metadata or spec"));
+            return denyOnInternalError(request, new IllegalArgumentException("a pod without metadata or spec"));
         }
         String namespace = request.path("namespace").asText();
-        Injection injection = decideInTime(request, pod, namespace);
+        InjectionDecision injectionDecision = decideWithTimeout(request, pod, namespace);
         String name = pod.getMetadata().getName() == null
                 ? pod.getMetadata().getGenerateName()
                 : pod.getMetadata().getName();
         log.atInfo()
                 .addKeyValue("namespace", namespace)
                 .addKeyValue("pod", name)
-                .addKeyValue("decision", injection.decision())
-                .addKeyValue("reason", injection.reasonName())
+                .addKeyValue("decision", injectionDecision.decisionName())
+                .addKeyValue("reason", injectionDecision.reasonName())
                 .log("pod admission decided");
-        if (injection instanceof Inject inject && !request.path("dryRun").asBoolean()) {
+        if (injectionDecision instanceof Inject inject && !request.path("dryRun").asBoolean()) {
             // Log the warnings too, because most pods are created by controllers, which discard them. A dry run creates
             // no pod.
             inject.warnings()
@@ -173,20 +173,20 @@ public final class AdmissionHandler {
                             .addKeyValue("pod", name)
                             .log(warning));
         }
-        return injection;
+        return injectionDecision;
     }
 
-    private Injection decideInTime(JsonNode request, Pod pod, String namespace) {
-        FutureTask<Injection> decision = new FutureTask<>(() -> injector.decide(pod, namespace));
+    private InjectionDecision decideWithTimeout(JsonNode request, Pod pod, String namespace) {
+        FutureTask<InjectionDecision> decision = new FutureTask<>(() -> injector.decide(pod, namespace));
         Thread.ofVirtual().name("admission").start(decision);
         try {
-            return decision.get(patience.toMillis(), TimeUnit.MILLISECONDS);
+            return decision.get(decisionTimeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             decision.cancel(true);
-            return failure(request, e);
+            return denyOnInternalError(request, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return failure(request, e);
+            return denyOnInternalError(request, e);
         }
     }
 
@@ -194,7 +194,7 @@ public final class AdmissionHandler {
      * Logs an internal error and returns a denial. An HTTP error is not used, because the API server may ignore it, and
      * the pod's creator would then not see the reason.
      */
-    private static Injection failure(JsonNode request, Throwable cause) {
+    private static InjectionDecision denyOnInternalError(JsonNode request, Throwable cause) {
         log.atError()
                 .addKeyValue("namespace", request.path("namespace").asText())
                 .addKeyValue("uid", request.path("uid").asText())
@@ -205,14 +205,14 @@ public final class AdmissionHandler {
                 "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
     }
 
-    private static String write(String uid, Injection injection, boolean isSecondReview) {
-        var response = response(uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
-        if (isSecondReview) {
+    private static String respondWithPodDecision(String uid, InjectionDecision injectionDecision, boolean isReinvocation) {
+        var response = baseResponse(uid, !(injectionDecision instanceof Deny), injectionDecision.decisionName() + ' ' + injectionDecision.reasonName());
+        if (isReinvocation) {
             // The API server keeps the audit annotation of the first invocation, and logs a warning if it is
             // overwritten.
             response.remove("auditAnnotations");
         }
-        switch (injection) {
+        switch (injectionDecision) {
             case Inject inject -> {
                 addPatch(response, inject.patch());
                 if (!inject.warnings().isEmpty()) {
@@ -220,34 +220,34 @@ public final class AdmissionHandler {
                 }
             }
             case Skip _ -> {}
-            case Deny deny -> response.put("status", status(deny));
+            case Deny deny -> response.put("status", denialStatus(deny));
         }
-        return review(response);
+        return toReviewJson(response);
     }
 
-    private static Object status(Deny deny) {
-        boolean ours = deny.reason() == Deny.Reason.FAILURE;
-        String reason = ours ? "InternalError" : "Forbidden";
-        return object("status", "Failure", "message", deny.message(), "reason", reason, "code", ours ? 500 : 403);
+    private static Object denialStatus(Deny deny) {
+        boolean isInternalError = deny.reason() == Deny.Reason.FAILURE;
+        String reason = isInternalError ? "InternalError" : "Forbidden";
+        return object("status", "Failure", "message", deny.message(), "reason", reason, "code", isInternalError ? 500 : 403);
     }
 
     /** Builds the fields that every AdmissionResponse has. */
-    private static Map<String, @Nullable Object> response(String uid, boolean allowed, String decision) {
+    private static Map<String, @Nullable Object> baseResponse(String uid, boolean allowed, String decision) {
         return object("uid", uid, "allowed", allowed, "auditAnnotations", object("decision", decision));
     }
 
-    private static void addPatch(Map<String, @Nullable Object> response, List<Addition> additions) {
+    private static void addPatch(Map<String, @Nullable Object> response, List<PatchOperation> additions) {
         response.put("patchType", "JSONPatch");
         // A byte array is serialized as Base64, which the API server expects.
         response.put("patch", Json.serialize(additions).getBytes(StandardCharsets.UTF_8));
     }
 
-    private static String review(Object response) {
+    private static String toReviewJson(Object response) {
         return Json.serialize(object("apiVersion", API_VERSION, "kind", "AdmissionReview", "response", response));
     }
 
     /** Provides the cluster state that admission decisions depend on. */
-    public interface Lookup {
+    public interface ClusterLookup {
 
         /**
          * Reads an object that a pod needs, such as its lock or node set. May block, which delays the pod's creation.
@@ -259,7 +259,7 @@ public final class AdmissionHandler {
          * false if unknown. A wrong result cannot cause a second holder, because a lock moves to other nodes only after
          * its old pods are gone.
          */
-        default boolean hasPodsOnClusterRedis(String namespace, String lock) {
+        default boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
             return false;
         }
 
@@ -267,7 +267,7 @@ public final class AdmissionHandler {
          * Whether Holdfast was upgraded from a version with different defaults, rather than newly installed. Does not
          * block.
          */
-        default boolean isUpgraded() {
+        default boolean isUpgradedInstallation() {
             return false;
         }
 
@@ -288,15 +288,15 @@ public final class AdmissionHandler {
     }
 
     /** The HTTP response to an admission request. */
-    record Answer(int status, String contentType, String body) {
+    record WebhookResponse(int status, String contentType, String body) {
 
-        static Answer review(String body) {
-            return new Answer(200, "application/json", body);
+        static WebhookResponse ok(String body) {
+            return new WebhookResponse(200, "application/json", body);
         }
 
         /** Creates an HTTP error response with a plain text message. */
-        static Answer refusal(int status, String message) {
-            return new Answer(status, "text/plain; charset=utf-8", message + '\n');
+        static WebhookResponse error(int status, String message) {
+            return new WebhookResponse(status, "text/plain; charset=utf-8", message + '\n');
         }
     }
 }

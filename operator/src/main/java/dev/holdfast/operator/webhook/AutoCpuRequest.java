@@ -3,7 +3,7 @@ package dev.holdfast.operator.webhook;
 import static dev.holdfast.operator.webhook.ComputeResource.CPU;
 
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -30,34 +30,34 @@ final class AutoCpuRequest {
      * The upper limit of the automatic request. With this much CPU, a sidecar starts within 30 seconds even if it gets
      * no more than its request.
      */
-    private static final long GREATEST = 100;
+    private static final long MAX_REQUEST_MILLICORES = 100;
 
     /**
      * The extra request for a pod with several leader elections. With less, elections that start or move at the same
      * time take longer than their leases; see the report cpu.md.
      */
-    private static final int OF_SEVERAL_ELECTIONS = 20;
+    private static final int MULTI_ELECTION_EXTRA_MILLICORES = 20;
 
     /**
      * The environment variable that records the request that this webhook chose, so that it can tell when someone else
      * has changed the request.
      */
-    private static final String VARIABLE = "HOLDFAST_AUTO_CPU_REQUEST";
+    private static final String MARKER_ENV_VAR = "HOLDFAST_AUTO_CPU_REQUEST";
 
     private AutoCpuRequest() {}
 
     /** Returns the CPU request that a pod's locks need, in millicores. */
-    static int ofLocks(int locksAndShards, long leaderLocks) {
-        return locksAndShards + (leaderLocks > 1 ? OF_SEVERAL_ELECTIONS : 0);
+    static int millicoresForLocks(int locksAndShards, long leaderLocks) {
+        return locksAndShards + (leaderLocks > 1 ? MULTI_ELECTION_EXTRA_MILLICORES : 0);
     }
 
     /** Returns the chart's sidecar resources, with the CPU request raised to the automatic value if that is higher. */
-    static ResourceRequirements raise(PodSpec pod, int ofLocks, ResourceRequirements configured) {
-        long request = wanted(pod, 0, ofLocks);
-        return request <= CPU.in(configured.getRequests()).orElse(0L)
+    static ResourceRequirements withAutoRequest(PodSpec pod, int lockMillicores, ResourceRequirements configured) {
+        long request = computeRequest(pod, 0, lockMillicores);
+        return request <= CPU.amountIn(configured.getRequests()).orElse(0L)
                 ? configured
                 : new ResourceRequirementsBuilder(configured)
-                        .addToRequests(CPU.key, new Quantity(CPU.format(request)))
+                        .addToRequests(CPU.resourceName, new Quantity(CPU.format(request)))
                         .build();
     }
 
@@ -68,11 +68,11 @@ final class AutoCpuRequest {
      * <p>The marker is omitted if an annotation sets the request, or if the user has fixed the pod-level request. Once
      * the sidecar fills that up, it could not be told apart from a request that the API server defaulted.
      */
-    static Container noted(Pod pod, Container sidecar) {
+    static Container markAsAutomatic(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())
-                .filter(_ -> !isAsked(pod) && !new PodBudget(pod.getSpec(), CPU).isFixed())
+                .filter(_ -> !hasRequestAnnotation(pod) && !new PodLevelResources(pod.getSpec(), CPU).hasExplicitRequest())
                 .map(request ->
-                        new ContainerBuilder(sidecar).addToEnv(note(request)).build())
+                        new ContainerBuilder(sidecar).addToEnv(markerVariable(request)).build())
                 .orElse(sidecar);
     }
 
@@ -81,51 +81,51 @@ final class AutoCpuRequest {
      * Apply it before any init container or environment variable is inserted, because it uses indexes. A request up to
      * the sidecar's limit satisfies every LimitRange that the lower one did.
      */
-    static List<Addition> followPod(Pod pod, Container sidecar, int ofLocks) {
-        Optional<Long> present = Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.in(it.getRequests()));
-        int note =
-                present.map(request -> sidecar.getEnv().indexOf(note(request))).orElse(-1);
-        if (note < 0 || isAsked(pod)) {
+    static List<PatchOperation> raiseExistingRequest(Pod pod, Container sidecar, int lockMillicores) {
+        Optional<Long> present = Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.amountIn(it.getRequests()));
+        int markerIndex =
+                present.map(request -> sidecar.getEnv().indexOf(markerVariable(request))).orElse(-1);
+        if (markerIndex < 0 || hasRequestAnnotation(pod)) {
             return List.of();
         }
         long old = present.orElseThrow();
-        PodBudget budget = new PodBudget(pod.getSpec(), CPU);
-        long most = Math.min(
-                old + budget.room(), CPU.limitIn(sidecar.getResources()).orElse(GREATEST));
-        long request = Math.min(most, wanted(pod.getSpec(), old, ofLocks));
+        PodLevelResources budget = new PodLevelResources(pod.getSpec(), CPU);
+        long maxRequest = Math.min(
+                old + budget.headroom(), CPU.limitIn(sidecar.getResources()).orElse(MAX_REQUEST_MILLICORES));
+        long request = Math.min(maxRequest, computeRequest(pod.getSpec(), old, lockMillicores));
         if (request <= old) {
             return List.of();
         }
         String path =
                 "/spec/initContainers/" + pod.getSpec().getInitContainers().indexOf(sidecar);
-        List<Addition> patch = new ArrayList<>();
-        patch.add(new Addition(path + "/resources/requests/" + CPU.key, CPU.format(request)));
-        patch.add(new Addition("replace", path + "/env/" + note, note(request)));
-        budget.growth(request - old, 0).ifPresent(patch::add);
+        List<PatchOperation> patch = new ArrayList<>();
+        patch.add(new PatchOperation(path + "/resources/requests/" + CPU.resourceName, CPU.format(request)));
+        patch.add(new PatchOperation("replace", path + "/env/" + markerIndex, markerVariable(request)));
+        budget.requestIncreasePatch(request - old, 0).ifPresent(patch::add);
         return patch;
     }
 
     /**
      * Computes the automatic request in millicores.
      *
-     * @param ofSidecar the request of the pod's existing sidecar, which is excluded from the pod's total
+     * @param sidecarRequest the request of the pod's existing sidecar, which is excluded from the pod's total
      */
-    private static long wanted(PodSpec pod, long ofSidecar, int ofLocks) {
-        long ofPod = CPU.requestIn(pod.getResources())
+    private static long computeRequest(PodSpec pod, long sidecarRequest, int lockMillicores) {
+        long podRequest = CPU.requestIn(pod.getResources())
                 .orElseGet(() -> Stream.concat(
                                 pod.getContainers().stream(),
-                                pod.getInitContainers().stream().filter(PodBudget::runsAlways))
+                                pod.getInitContainers().stream().filter(PodLevelResources::isNativeSidecar))
                         .mapToLong(container ->
                                 CPU.requestIn(container.getResources()).orElse(0L))
                         .sum());
-        return Math.min(GREATEST, Math.max((ofPod - ofSidecar) / 10, ofLocks));
+        return Math.min(MAX_REQUEST_MILLICORES, Math.max((podRequest - sidecarRequest) / 10, lockMillicores));
     }
 
-    private static boolean isAsked(Pod pod) {
-        return Setting.of(pod, PodContract.CPU_REQUEST_ANNOTATION).isPresent();
+    private static boolean hasRequestAnnotation(Pod pod) {
+        return SidecarAnnotation.of(pod, PodContract.CPU_REQUEST_ANNOTATION).isPresent();
     }
 
-    private static EnvVar note(long request) {
-        return new EnvVar(VARIABLE, CPU.format(request), null);
+    private static EnvVar markerVariable(long request) {
+        return new EnvVar(MARKER_ENV_VAR, CPU.format(request), null);
     }
 }

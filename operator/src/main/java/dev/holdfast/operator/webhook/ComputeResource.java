@@ -32,76 +32,76 @@ enum ComputeResource {
      * The amount that stands for "no limit". Parsed amounts are capped at it, so that thousands can be summed without
      * overflow.
      */
-    static final long ENDLESS = 1L << 50;
+    static final long UNLIMITED = 1L << 50;
 
     /**
      * The syntax of a Kubernetes quantity, with a limited number of digits. Fabric8's parser accepts exponents whose
      * values would exhaust the heap.
      */
-    private static final Pattern QUANTITY = Pattern.compile("\\+?(?<number>\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})"
+    private static final Pattern QUANTITY_PATTERN = Pattern.compile("\\+?(?<number>\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})"
             + "(?:(?<binary>[KMGTPE])i|[eE](?<exponent>[-+]?\\d{1,2})|(?<decimal>[numkMGTPE]))?");
 
-    final String key;
+    final String resourceName;
     final String requestAnnotation;
     final String limitAnnotation;
     /** The unit to which computed requests are rounded: one millicore or one MiB. */
-    final long step;
+    final long granularity;
     /** The lowest limit with which the sidecar works. */
-    final long leastLimit;
+    final long minLimit;
     /** The limit to use if a LimitRange requires one and none is configured. */
-    final long usualLimit;
+    final long fallbackLimit;
     /** The largest plausible amount. An annotation that exceeds it is assumed to have the wrong unit. */
-    final long most;
+    final long maxPlausibleAmount;
 
     ComputeResource(
-            String key,
+            String resourceName,
             String requestAnnotation,
             String limitAnnotation,
-            long step,
-            long leastLimit,
-            long usualLimit,
-            long most) {
-        this.key = key;
+            long granularity,
+            long minLimit,
+            long fallbackLimit,
+            long maxPlausibleAmount) {
+        this.resourceName = resourceName;
         this.requestAnnotation = requestAnnotation;
         this.limitAnnotation = limitAnnotation;
-        this.step = step;
-        this.leastLimit = leastLimit;
-        this.usualLimit = usualLimit;
-        this.most = most;
+        this.granularity = granularity;
+        this.minLimit = minLimit;
+        this.fallbackLimit = fallbackLimit;
+        this.maxPlausibleAmount = maxPlausibleAmount;
     }
 
     /** Parses a Kubernetes quantity, rounding up as Kubernetes does. Returns empty if it is invalid or negative. */
     Optional<Long> parse(String text) {
-        return scaled(text, this == CPU ? 3 : 0);
+        return parseScaled(text, this == CPU ? 3 : 0);
     }
 
     /** Returns this resource's amount in a map of requests or limits. */
-    Optional<Long> in(@Nullable Map<String, Quantity> list) {
-        return text(list).flatMap(this::parse);
+    Optional<Long> amountIn(@Nullable Map<String, Quantity> list) {
+        return quantityText(list).flatMap(this::parse);
     }
 
     /** Returns this resource's request, or its limit if there is no request, as Kubernetes defaults it. */
     Optional<Long> requestIn(@Nullable ResourceRequirements requirements) {
         return Optional.ofNullable(requirements)
-                .flatMap(given -> in(given.getRequests()))
+                .flatMap(given -> amountIn(given.getRequests()))
                 .or(() -> limitIn(requirements));
     }
 
     Optional<Long> limitIn(@Nullable ResourceRequirements requirements) {
-        return Optional.ofNullable(requirements).flatMap(given -> in(given.getLimits()));
+        return Optional.ofNullable(requirements).flatMap(given -> amountIn(given.getLimits()));
     }
 
     /** Returns this resource's entry in a LimitRange's {@code maxLimitRequestRatio}, in thousandths. */
     Optional<Long> ratioIn(@Nullable Map<String, Quantity> list) {
-        return text(list).flatMap(text -> scaled(text, 3));
+        return quantityText(list).flatMap(text -> parseScaled(text, 3));
     }
 
-    private Optional<String> text(@Nullable Map<String, Quantity> list) {
-        return Optional.ofNullable(list).map(all -> all.get(key)).map(Quantity::toString);
+    private Optional<String> quantityText(@Nullable Map<String, Quantity> list) {
+        return Optional.ofNullable(list).map(all -> all.get(resourceName)).map(Quantity::toString);
     }
 
-    private static Optional<Long> scaled(String text, int digits) {
-        Matcher quantity = QUANTITY.matcher(text);
+    private static Optional<Long> parseScaled(String text, int digits) {
+        Matcher quantity = QUANTITY_PATTERN.matcher(text);
         if (!quantity.matches()) {
             return Optional.empty();
         }
@@ -113,7 +113,7 @@ enum ComputeResource {
         } else if (quantity.group("decimal") != null) {
             amount = amount.scaleByPowerOfTen(3 * "num kMGTPE".indexOf(quantity.group("decimal")) - 9);
         }
-        return Optional.of(amount.min(BigDecimal.valueOf(ENDLESS))
+        return Optional.of(amount.min(BigDecimal.valueOf(UNLIMITED))
                 .setScale(0, RoundingMode.CEILING)
                 .longValueExact());
     }
@@ -123,6 +123,6 @@ enum ComputeResource {
         if (this == CPU) {
             return amount % 1000 == 0 ? Long.toString(amount / 1000) : amount + "m";
         }
-        return amount % step == 0 && amount > 0 ? amount / step + "Mi" : Long.toString(amount);
+        return amount % granularity == 0 && amount > 0 ? amount / granularity + "Mi" : Long.toString(amount);
     }
 }

@@ -24,18 +24,18 @@ import org.jspecify.annotations.Nullable;
  * {@code appHealth} checks.
  */
 final class DeclaredPorts {
-    private static final String SIDECARS_PORT = "holdfast-health";
+    private static final String SIDECAR_HEALTH_PORT_NAME = "holdfast-health";
 
     private DeclaredPorts() {}
 
     /** Returns each declared port, mapped to a description of the container or lock that declares it. */
-    static Map<Integer, String> of(PodSpec pod, List<WantedLock> locks) {
+    static Map<Integer, String> of(PodSpec pod, List<RequestedLock> locks) {
         Map<Integer, String> ports = new HashMap<>();
         Stream.concat(pod.getContainers().stream(), pod.getInitContainers().stream())
                 .filter(container -> !PodContract.SIDECAR.equals(container.getName()))
-                .forEach(container -> in(container)
+                .forEach(container -> portsIn(container)
                         .forEach(port -> ports.putIfAbsent(port, "container \"" + container.getName() + '"')));
-        for (WantedLock lock : locks) {
+        for (RequestedLock lock : locks) {
             AppHealth health = lock.spec().appHealth();
             if (health != null) {
                 ports.putIfAbsent(health.httpGet().port(), "appHealth of lock \"" + lock.name() + '"');
@@ -44,47 +44,47 @@ final class DeclaredPorts {
         return ports;
     }
 
-    private static Stream<Integer> in(Container container) {
+    private static Stream<Integer> portsIn(Container container) {
         Stream<Integer> listed = container.getPorts().stream()
                 .filter(port -> !"UDP".equals(port.getProtocol()) && !"SCTP".equals(port.getProtocol()))
-                .filter(port -> !SIDECARS_PORT.equals(port.getName()))
+                .filter(port -> !SIDECAR_HEALTH_PORT_NAME.equals(port.getName()))
                 .map(ContainerPort::getContainerPort)
                 .filter(Objects::nonNull);
         Stream<Integer> probed = Stream.of(
                         container.getStartupProbe(), container.getLivenessProbe(), container.getReadinessProbe())
                 .filter(Objects::nonNull)
-                .flatMap(DeclaredPorts::in);
+                .flatMap(DeclaredPorts::portsIn);
         Stream<Integer> hooked = Stream.ofNullable(container.getLifecycle())
                 .flatMap(hooks -> Stream.of(hooks.getPostStart(), hooks.getPreStop()))
                 .filter(Objects::nonNull)
                 .map(LifecycleHandler::getHttpGet)
-                .flatMap(DeclaredPorts::in);
+                .flatMap(DeclaredPorts::portsIn);
         return Stream.of(listed, probed, hooked).flatMap(ports -> ports);
     }
 
-    private static Stream<Integer> in(Probe probe) {
+    private static Stream<Integer> portsIn(Probe probe) {
         Stream<Integer> tcp = Stream.ofNullable(probe.getTcpSocket())
                 .map(TCPSocketAction::getPort)
-                .flatMap(DeclaredPorts::number);
+                .flatMap(DeclaredPorts::numericPort);
         Stream<Integer> grpc =
                 Stream.ofNullable(probe.getGrpc()).map(GRPCAction::getPort).filter(Objects::nonNull);
-        return Stream.of(in(probe.getHttpGet()), tcp, grpc).flatMap(ports -> ports);
+        return Stream.of(portsIn(probe.getHttpGet()), tcp, grpc).flatMap(ports -> ports);
     }
 
-    private static Stream<Integer> in(@Nullable HTTPGetAction request) {
+    private static Stream<Integer> portsIn(@Nullable HTTPGetAction request) {
         return request == null
                 ? Stream.empty()
-                : number(request.getPort())
-                        .filter(port -> !asksSidecar(Objects.requireNonNullElse(request.getPath(), ""), port));
+                : numericPort(request.getPort())
+                        .filter(port -> !targetsSidecar(Objects.requireNonNullElse(request.getPath(), ""), port));
     }
 
     /**
      * Whether an HTTP probe targets the sidecar instead of the application. A copied pod keeps the probe of
      * {@link StopOnLoss} after its sidecar is removed, and users may write probes for the other paths themselves.
      */
-    private static boolean asksSidecar(String path, int port) {
+    private static boolean targetsSidecar(String path, int port) {
         return path.equals(ProbePaths.HELD)
-                || (port == SidecarPorts.USUAL_API + 1
+                || (port == SidecarPorts.DEFAULT_API_PORT + 1
                         && (path.startsWith(ProbePaths.STARTUP) || path.equals(ProbePaths.LIVE)));
     }
 
@@ -92,7 +92,7 @@ final class DeclaredPorts {
      * Returns the port if it is numeric. A named port is skipped, because the container lists it among its ports
      * anyway.
      */
-    private static Stream<Integer> number(@Nullable IntOrString port) {
+    private static Stream<Integer> numericPort(@Nullable IntOrString port) {
         return port == null ? Stream.empty() : Stream.ofNullable(port.getIntVal());
     }
 }

@@ -12,8 +12,8 @@ import java.util.Set;
  * @param logLevel the sidecar's {@code HOLDFAST_LOG_LEVEL}; empty for its default
  * @param resources the sidecar's requests and limits
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
- * @param hasClusterRedis whether the cluster-wide node set is enabled, which serves locks that name no node set
- * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
+ * @param hasClusterNodeSet whether the cluster-wide node set is enabled, which serves locks that name no node set
+ * @param resumesLeasesAfterRestart whether sidecars save their leases, to resume them after a restart
  * @param autoCpu when the CPU request is derived from the pod. The request in {@code resources} is then the minimum
  * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
  * @param pullSecrets the names of the image pull Secrets for the sidecar, in each pod's namespace
@@ -24,9 +24,9 @@ public record InjectionSettings(
         String logLevel,
         ResourceRequirements resources,
         Set<String> namespaces,
-        boolean hasClusterRedis,
-        boolean sidecarsResume,
-        AutoCpu autoCpu,
+        boolean hasClusterNodeSet,
+        boolean resumesLeasesAfterRestart,
+        AutoCpuMode autoCpu,
         boolean addsWaitContainer,
         List<String> pullSecrets) {
 
@@ -34,7 +34,7 @@ public record InjectionSettings(
      * When to derive the sidecar's CPU request from the pod. Higher requests affect quotas, scheduling and autoscalers,
      * so {@code UNLESS_UPGRADED} enables it only for new installations.
      */
-    public enum AutoCpu {
+    public enum AutoCpuMode {
         NEVER,
         UNLESS_UPGRADED,
         ALWAYS
@@ -45,7 +45,7 @@ public record InjectionSettings(
         pullSecrets = List.copyOf(pullSecrets);
     }
 
-    boolean serves(String namespace) {
+    boolean coversNamespace(String namespace) {
         return namespaces.isEmpty() || namespaces.contains(namespace);
     }
 }

@@ -3,8 +3,8 @@ package dev.holdfast.operator.webhook;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -34,15 +34,15 @@ enum LockBinding {
     KEPT;
 
     /** The name of the decision in metrics, logs and audit annotations. */
-    static final String DECISION = "bind";
+    static final String DECISION_NAME = "bind";
 
     /**
      * Chooses the binding for an admission request. Returns empty if the request is not for a lock, or the lock needs
      * no change.
      */
-    static Optional<LockBinding> decide(JsonNode request, InjectionSettings settings, Lookup lookup) {
+    static Optional<LockBinding> decide(JsonNode request, InjectionSettings settings, ClusterLookup lookup) {
         JsonNode lock = request.path("object");
-        if (!isAboutALock(request) || lock.path("spec").hasNonNull("nodeSet")) {
+        if (!isLockRequest(request) || lock.path("spec").hasNonNull("nodeSet")) {
             return Optional.empty();
         }
         String namespace = request.path("namespace").asText();
@@ -50,22 +50,22 @@ enum LockBinding {
         return switch (request.path("operation").asText()) {
             case "CREATE" ->
                 Optional.of(
-                        settings.hasClusterRedis() && lookup.hasPodsOnClusterRedis(namespace, name)
+                        settings.hasClusterNodeSet() && lookup.hasPodsOnClusterNodeSet(namespace, name)
                                 ? PODS_ON_CLUSTER
                                 : OWN_NODES);
-            case "UPDATE" -> isBound(request.path("oldObject")) ? Optional.of(KEPT) : Optional.empty();
+            case "UPDATE" -> isBoundToDedicatedSet(request.path("oldObject")) ? Optional.of(KEPT) : Optional.empty();
             default -> Optional.empty();
         };
     }
 
-    private static boolean isAboutALock(JsonNode request) {
+    private static boolean isLockRequest(JsonNode request) {
         return DistributedLock.GROUP.equals(request.at("/kind/group").asText())
                 && DistributedLock.KIND.equals(request.at("/kind/kind").asText())
                 && request.path("subResource").asText().isEmpty()
                 && request.at("/object/metadata").isObject();
     }
 
-    private static boolean isBound(JsonNode lock) {
+    private static boolean isBoundToDedicatedSet(JsonNode lock) {
         return PodContract.OWN_NODE_SET.equals(lock.at("/spec/nodeSet").asText())
                 && PodContract.OWN_NODE_SET.equals(lock.at("/metadata/labels")
                         .path(PodContract.NODES_LABEL)
@@ -76,12 +76,12 @@ enum LockBinding {
      * Returns the JSON patch that records this binding in the lock's label and, for a dedicated set, in its
      * {@code nodeSet}.
      */
-    List<Addition> patch(JsonNode lock) {
+    List<PatchOperation> patch(JsonNode lock) {
         String nodes = this == PODS_ON_CLUSTER ? PodContract.CLUSTER_NODE_SET : PodContract.OWN_NODE_SET;
-        List<Addition> patch = new ArrayList<>();
-        patch.add(add(lock, "/metadata/labels", PodContract.NODES_LABEL, nodes));
+        List<PatchOperation> patch = new ArrayList<>();
+        patch.add(setKeyOperation(lock, "/metadata/labels", PodContract.NODES_LABEL, nodes));
         if (this != PODS_ON_CLUSTER) {
-            patch.add(add(lock, "/spec", "nodeSet", nodes));
+            patch.add(setKeyOperation(lock, "/spec", "nodeSet", nodes));
         }
         return patch;
     }
@@ -90,10 +90,10 @@ enum LockBinding {
      * Creates an operation that sets a key, and creates the parent object if it is missing, which JSON Patch does not
      * do by itself.
      */
-    private static Addition add(JsonNode lock, String parent, String key, String value) {
+    private static PatchOperation setKeyOperation(JsonNode lock, String parent, String key, String value) {
         return lock.at(parent).isMissingNode() || lock.at(parent).isNull()
-                ? new Addition(parent, Map.of(key, value))
-                : new Addition(parent + '/' + key.replace("/", "~1"), value);
+                ? new PatchOperation(parent, Map.of(key, value))
+                : new PatchOperation(parent + '/' + key.replace("/", "~1"), value);
     }
 
     /** The name of the reason in metrics, logs and audit annotations. */

@@ -8,11 +8,11 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
-import dev.holdfast.operator.webhook.Injection.Addition;
-import dev.holdfast.operator.webhook.Injection.Inject;
-import dev.holdfast.operator.webhook.Injection.Skip;
-import dev.holdfast.operator.webhook.SidecarVolumes.WantedCredentials;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
+import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.Skip;
+import dev.holdfast.operator.webhook.SidecarVolumes.CredentialFiles;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.LocalObjectReference;
@@ -41,28 +41,28 @@ final class PodInjector {
     private static final String MIRROR_ANNOTATION = "kubernetes.io/config.mirror";
 
     /**
-     * How often to look again for a node set that is about to be created. At intervals of {@link #BETWEEN_LOOKS}, this
+     * How often to look again for a node set that is about to be created. At intervals of {@link #NODE_SET_LOOKUP_INTERVAL}, this
      * takes half of the decision timeout.
      */
-    private static final int MORE_LOOKS = 8;
+    private static final int NODE_SET_LOOKUP_RETRIES = 8;
 
-    private static final Duration BETWEEN_LOOKS = Duration.ofMillis(250);
+    private static final Duration NODE_SET_LOOKUP_INTERVAL = Duration.ofMillis(250);
 
     private final InjectionSettings settings;
-    private final Lookup lookup;
+    private final ClusterLookup lookup;
 
-    PodInjector(InjectionSettings settings, Lookup lookup) {
+    PodInjector(InjectionSettings settings, ClusterLookup lookup) {
         this.settings = settings;
         this.lookup = lookup;
     }
 
-    Injection decide(Pod pod, String namespace) {
+    InjectionDecision decide(Pod pod, String namespace) {
         Map<String, String> labels = orEmpty(pod.getMetadata().getLabels());
         Map<String, String> annotations = orEmpty(pod.getMetadata().getAnnotations());
         if (!"true".equals(labels.get(PodContract.INJECT_LABEL))) {
             return new Skip(Skip.Reason.NOT_OPTED_IN);
         }
-        if (!settings.serves(namespace)) {
+        if (!settings.coversNamespace(namespace)) {
             return new Skip(Skip.Reason.NAMESPACE_NOT_WATCHED);
         }
         // A mirror pod only represents a static pod that the kubelet already runs.
@@ -70,148 +70,148 @@ final class PodInjector {
             return new Skip(Skip.Reason.MIRROR_POD);
         }
         try {
-            return decide(pod, namespace, Refusals.checkedLocks(annotations.get(PodContract.LOCKS_ANNOTATION)));
-        } catch (Refusal refusal) {
-            return refusal.denial();
+            return decide(pod, namespace, PodRejections.parseLockNames(annotations.get(PodContract.LOCKS_ANNOTATION)));
+        } catch (PodRejectedException podRejectedException) {
+            return podRejectedException.toDenial();
         }
     }
 
-    private Injection decide(Pod pod, String namespace, List<String> names) throws Refusal {
-        Refusals.check(pod.getSpec(), Set.copyOf(names));
-        List<WantedLock> wanted = new ArrayList<>();
-        Set<WantedCredentials> credentials = new LinkedHashSet<>();
+    private InjectionDecision decide(Pod pod, String namespace, List<String> names) throws PodRejectedException {
+        PodRejections.checkPodSpec(pod.getSpec(), Set.copyOf(names));
+        List<RequestedLock> locks = new ArrayList<>();
+        Set<CredentialFiles> credentials = new LinkedHashSet<>();
         Map<String, Optional<RedisNodeSet>> nodeSets = new HashMap<>();
         for (String name : names) {
             Optional<DistributedLock> found = lookup.find(DistributedLock.class, namespace, name);
             if (found.isEmpty()) {
-                throw Refusals.unknownLock(pod, namespace, name);
+                throw PodRejections.unknownLock(pod, namespace, name);
             }
             Optional<String> unknown = UnknownValues.describeUnknownValue(found.get());
             if (unknown.isPresent()) {
-                throw Refusals.withUnknownValue(pod, "DistributedLock", name, unknown.get());
+                throw PodRejections.unknownValue(pod, "DistributedLock", name, unknown.get());
             }
-            WantedLock lock = WantedLock.of(name, found.get());
+            RequestedLock lock = RequestedLock.of(name, found.get());
             Optional<Secret> configuration = lookup.find(Secret.class, namespace, PodContract.lockObject(name));
             if (lock.nodeSet().equals(PodContract.CLUSTER_NODE_SET)) {
-                if (!settings.hasClusterRedis()) {
-                    throw Refusals.withoutClusterRedis(pod, namespace, lock);
+                if (!settings.hasClusterNodeSet()) {
+                    throw PodRejections.clusterNodeSetDisabled(pod, namespace, lock);
                 }
-                credentials.addAll(WantedCredentials.OF_CLUSTER);
+                credentials.addAll(CredentialFiles.FOR_CLUSTER_NODE_SET);
             } else {
                 boolean isBound = DedicatedNodeSetCreator.isRequestedBy(found.get());
-                boolean isComing = isBound && found.get().getStatus() == null;
+                boolean isBeingCreated = isBound && found.get().getStatus() == null;
                 Optional<RedisNodeSet> nodeSet =
-                        nodeSets.computeIfAbsent(lock.nodeSet(), set -> nodeSet(namespace, set, isComing));
+                        nodeSets.computeIfAbsent(lock.nodeSet(), set -> findNodeSet(namespace, set, isBeingCreated));
                 if (nodeSet.isEmpty()) {
                     throw isBound
-                            ? Refusals.withoutOwnNodes(pod, namespace, lock)
-                            : Refusals.withoutNodeSet(pod, namespace, lock, settings.hasClusterRedis());
+                            ? PodRejections.dedicatedNodeSetMissing(pod, namespace, lock)
+                            : PodRejections.nodeSetMissing(pod, namespace, lock, settings.hasClusterNodeSet());
                 }
                 unknown = UnknownValues.describeUnknownValue(nodeSet.get());
                 if (unknown.isPresent()) {
-                    throw Refusals.withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
+                    throw PodRejections.unknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
                 if (!NodeSetNames.sharingClusters(nodeSet.get()).isEmpty()) {
-                    Refusals.checkNotRestored(found.get(), nodeSet.get(), configuration);
+                    PodRejections.checkSharedLockSecretNotRestored(found.get(), nodeSet.get(), configuration);
                 }
-                WantedCredentials.of(nodeSet.get()).ifPresent(credentials::add);
+                CredentialFiles.of(nodeSet.get()).ifPresent(credentials::add);
             }
-            Refusals.checkRewritten(pod, namespace, name, configuration);
-            wanted.add(lock);
+            PodRejections.checkLockSecretNotRestored(pod, namespace, name, configuration);
+            locks.add(lock);
         }
         String asked = orEmpty(pod.getMetadata().getAnnotations())
                 .getOrDefault(PodContract.START_ANNOTATION, Start.Always.name());
-        return inject(pod, namespace, Refusals.checkedStart(asked, wanted), wanted, credentials);
+        return inject(pod, namespace, PodRejections.parseStartMode(asked, locks), locks, credentials);
     }
 
-    private Injection inject(
-            Pod pod, String namespace, Start start, List<WantedLock> wanted, Set<WantedCredentials> credentials)
-            throws Refusal {
-        Map<Integer, String> declared = DeclaredPorts.of(pod.getSpec(), wanted);
+    private InjectionDecision inject(
+            Pod pod, String namespace, Start start, List<RequestedLock> locks, Set<CredentialFiles> credentials)
+            throws PodRejectedException {
+        Map<Integer, String> declared = DeclaredPorts.of(pod.getSpec(), locks);
         SidecarPorts ports = SidecarPorts.of(pod, declared);
-        StopOnLoss.check(pod, start, ports, wanted);
-        Container sidecar = sidecar(pod, start, ports, wanted);
+        StopOnLoss.check(pod, start, ports, locks);
+        Container sidecar = buildSidecar(pod, start, ports, locks);
         Optional<Container> wait = Optional.empty();
-        List<Addition> patch = new ArrayList<>();
+        List<PatchOperation> patch = new ArrayList<>();
         List<String> warnings = new ArrayList<>(ports.warnings(declared));
         // An existing sidecar keeps its resources, because an autoscaler's webhook may have chosen them. Only an
         // automatic CPU request is adjusted. It gets no wait container either, because its image may be too old for
         // one.
-        Optional<Container> present = SidecarContainer.in(pod.getSpec());
+        Optional<Container> present = SidecarContainer.findIn(pod.getSpec());
         boolean isNew = present.isEmpty();
-        boolean isAuto = isAutoCpu();
+        boolean isAuto = isAutoCpuEnabled();
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
             ResourceRequirements configured = isAuto
-                    ? AutoCpuRequest.raise(pod.getSpec(), cpuOf(wanted), settings.resources())
+                    ? AutoCpuRequest.withAutoRequest(pod.getSpec(), millicoresForLocks(locks), settings.resources())
                     : settings.resources();
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
             if (isAuto) {
-                sidecar = AutoCpuRequest.noted(pod, sidecar);
+                sidecar = AutoCpuRequest.markAsAutomatic(pod, sidecar);
             }
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
-                sidecar = WaitContainer.tell(sidecar);
+                sidecar = WaitContainer.withMayStartVariable(sidecar);
                 wait = Optional.of(
-                        WaitContainer.of(sidecar, ports, SidecarResources.forWait(pod.getSpec(), resources, ranges)));
+                        WaitContainer.of(sidecar, ports, SidecarResources.forWaitContainer(pod.getSpec(), resources, ranges)));
             }
-            patch.addAll(SidecarResources.growthOfPod(pod.getSpec(), sidecar, wait));
+            patch.addAll(SidecarResources.podLevelRequestPatch(pod.getSpec(), sidecar, wait));
             warnings.addAll(SidecarResources.warnings(pod, configured, resources, ranges));
         } else if (isAuto) {
-            patch.addAll(AutoCpuRequest.followPod(pod, present.get(), cpuOf(wanted)));
+            patch.addAll(AutoCpuRequest.raiseExistingRequest(pod, present.get(), millicoresForLocks(locks)));
         }
-        boolean waits = wait.isPresent() || WaitContainer.in(pod.getSpec()).isPresent();
-        List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(wanted, credentials, start));
+        boolean waits = wait.isPresent() || WaitContainer.indexIn(pod.getSpec()).isPresent();
+        List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(locks, credentials, start));
         if (waits) {
-            volumes.add(WaitContainer.volume());
+            volumes.add(WaitContainer.startGateVolume());
         }
-        present.flatMap(SidecarVolumes::stateOf).ifPresent(volumes::add);
+        present.flatMap(SidecarVolumes::legacyStateVolume).ifPresent(volumes::add);
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
         if (stop.isPresent()) {
-            sidecar = stop.get().tell(sidecar);
-            patch.addAll(stop.get().additions());
+            sidecar = stop.get().withStopTimeVariable(sidecar);
+            patch.addAll(stop.get().buildPatch());
         }
-        patch.addAll(new Environments(ports, new ProxyBypass(lookup, namespace)).additions(pod.getSpec()));
-        patch.addAll(Patch.to(pod, sidecar, volumes, wanted, settings.pullSecrets()));
-        wait.ifPresent(container -> patch.add(WaitContainer.insertion(pod.getSpec(), container)));
+        patch.addAll(new EnvVarInjector(ports, new ProxyBypass(lookup, namespace)).buildPatch(pod.getSpec()));
+        patch.addAll(PatchBuilder.build(pod, sidecar, volumes, locks, settings.pullSecrets()));
+        wait.ifPresent(container -> patch.add(WaitContainer.insertOperation(pod.getSpec(), container)));
         if (waits) {
-            patch.addAll(WaitContainer.additions(pod));
+            patch.addAll(WaitContainer.startGatePatch(pod));
         }
-        Istio.nativeProxy(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
-        Istio.warning(pod, sidecar).ifPresent(warnings::add);
-        SidecarResources.warningFor(
-                        sidecar, wanted.stream().mapToInt(WantedLock::shards).sum())
+        IstioCompatibility.nativeSidecarPatch(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
+        IstioCompatibility.classicProxyWarning(pod, sidecar).ifPresent(warnings::add);
+        SidecarResources.shardCpuLimitWarning(
+                        sidecar, locks.stream().mapToInt(RequestedLock::shards).sum())
                 .ifPresent(warnings::add);
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }
 
-    private Container sidecar(Pod pod, Start start, SidecarPorts ports, List<WantedLock> wanted) {
-        Container sidecar = ports.setIn(SidecarContainer.of(settings, start, pod.getSpec()));
-        if (wanted.stream().anyMatch(WantedLock::isSharded)) {
-            sidecar = SidecarContainer.withMachine(sidecar);
+    private Container buildSidecar(Pod pod, Start start, SidecarPorts ports, List<RequestedLock> locks) {
+        Container sidecar = ports.applyTo(SidecarContainer.of(settings, start, pod.getSpec()));
+        if (locks.stream().anyMatch(RequestedLock::isSharded)) {
+            sidecar = SidecarContainer.withKubernetesNodeName(sidecar);
         }
-        if (wanted.stream().noneMatch(WantedLock::isMutex)) {
-            sidecar = SidecarContainer.forElections(sidecar, locksAndShards(wanted));
+        if (locks.stream().noneMatch(RequestedLock::isMutex)) {
+            sidecar = SidecarContainer.withElectionJvmProfile(sidecar, countLocksAndShards(locks));
         }
         return lookup.isOpenShift() ? SidecarContainer.forOpenShift(sidecar) : sidecar;
     }
 
-    private static int locksAndShards(List<WantedLock> wanted) {
-        return wanted.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
+    private static int countLocksAndShards(List<RequestedLock> locks) {
+        return locks.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
     }
 
-    private static int cpuOf(List<WantedLock> wanted) {
-        return AutoCpuRequest.ofLocks(
-                locksAndShards(wanted),
-                wanted.stream()
+    private static int millicoresForLocks(List<RequestedLock> locks) {
+        return AutoCpuRequest.millicoresForLocks(
+                countLocksAndShards(locks),
+                locks.stream()
                         .filter(lock -> !lock.isMutex() && !lock.isSharded())
                         .count());
     }
 
-    private boolean isAutoCpu() {
+    private boolean isAutoCpuEnabled() {
         return switch (settings.autoCpu()) {
             case NEVER -> false;
-            case UNLESS_UPGRADED -> !lookup.isUpgraded();
+            case UNLESS_UPGRADED -> !lookup.isUpgradedInstallation();
             case ALWAYS -> true;
         };
     }
@@ -220,11 +220,11 @@ final class PodInjector {
      * Reads a node set, and briefly waits for it if the operator is about to create it. Users apply a lock together
      * with its pods, and no controller would recreate a rejected bare pod.
      */
-    private Optional<RedisNodeSet> nodeSet(String namespace, String name, boolean isComing) {
+    private Optional<RedisNodeSet> findNodeSet(String namespace, String name, boolean isBeingCreated) {
         Optional<RedisNodeSet> set = lookup.find(RedisNodeSet.class, namespace, name);
-        for (int look = 0; isComing && set.isEmpty() && look < MORE_LOOKS; look++) {
+        for (int attempt = 0; isBeingCreated && set.isEmpty() && attempt < NODE_SET_LOOKUP_RETRIES; attempt++) {
             try {
-                Thread.sleep(BETWEEN_LOOKS);
+                Thread.sleep(NODE_SET_LOOKUP_INTERVAL);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
                 break;
@@ -243,11 +243,11 @@ final class PodInjector {
      * the first init container into the sidecar and add the original again, and it takes seconds for a few thousand
      * containers.
      */
-    private static final class Patch {
+    private static final class PatchBuilder {
         private final PodSpec pod;
-        private final List<Addition> patch = new ArrayList<>();
+        private final List<PatchOperation> patch = new ArrayList<>();
 
-        private Patch(PodSpec pod) {
+        private PatchBuilder(PodSpec pod) {
             this.pod = pod;
         }
 
@@ -256,15 +256,15 @@ final class PodInjector {
          *
          * @param pod always has an annotations map, because an annotation names its locks
          */
-        static List<Addition> to(
-                Pod pod, Container sidecar, List<Volume> volumes, List<WantedLock> locks, List<String> pullSecrets) {
+        static List<PatchOperation> build(
+                Pod pod, Container sidecar, List<Volume> volumes, List<RequestedLock> locks, List<String> pullSecrets) {
             PodSpec spec = pod.getSpec();
-            Patch additions = new Patch(spec);
-            additions.note(pod.getMetadata().getAnnotations(), locks);
-            additions.sidecar(sidecar);
-            additions.volumes(volumes);
-            additions.readinessGates(locks);
-            additions.pullSecrets(pullSecrets);
+            PatchBuilder additions = new PatchBuilder(spec);
+            additions.addLockAnnotations(pod.getMetadata().getAnnotations(), locks);
+            additions.addSidecar(sidecar);
+            additions.addVolumes(volumes);
+            additions.addReadinessGates(locks);
+            additions.addPullSecrets(pullSecrets);
             return List.copyOf(additions.patch);
         }
 
@@ -272,32 +272,32 @@ final class PodInjector {
          * Records each lock's node set and shard count in the pod's annotations. Overwrites values that were copied
          * from another pod.
          */
-        private void note(Map<String, String> annotations, List<WantedLock> locks) {
+        private void addLockAnnotations(Map<String, String> annotations, List<RequestedLock> locks) {
             String sets = locks.stream()
                     .map(lock -> lock.name() + '=' + lock.nodeSet())
                     .collect(Collectors.joining(","));
             if (!sets.equals(annotations.get(PodContract.NODE_SETS_ANNOTATION))) {
-                patch.add(Addition.ofAnnotation(PodContract.NODE_SETS_ANNOTATION, sets));
+                patch.add(PatchOperation.ofAnnotation(PodContract.NODE_SETS_ANNOTATION, sets));
             }
             String counts = locks.stream()
-                    .filter(WantedLock::isSharded)
+                    .filter(RequestedLock::isSharded)
                     .map(lock -> lock.name() + '=' + lock.shards())
                     .collect(Collectors.joining(","));
             if (!counts.equals(annotations.getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, ""))) {
-                patch.add(Addition.ofAnnotation(PodContract.SHARD_COUNTS_ANNOTATION, counts));
+                patch.add(PatchOperation.ofAnnotation(PodContract.SHARD_COUNTS_ANNOTATION, counts));
             }
         }
 
-        private void sidecar(Container sidecar) {
+        private void addSidecar(Container sidecar) {
             List<Container> present = pod.getInitContainers();
             if (present.isEmpty()) {
-                patch.add(new Addition("/spec/initContainers", List.of(sidecar)));
+                patch.add(new PatchOperation("/spec/initContainers", List.of(sidecar)));
             } else if (present.stream().noneMatch(container -> PodContract.SIDECAR.equals(container.getName()))) {
-                patch.add(new Addition("/spec/initContainers/0", sidecar));
+                patch.add(new PatchOperation("/spec/initContainers/0", sidecar));
             }
         }
 
-        private void volumes(List<Volume> volumes) {
+        private void addVolumes(List<Volume> volumes) {
             List<Volume> present = pod.getVolumes();
             Set<String> names = present.stream().map(Volume::getName).collect(Collectors.toSet());
             List<Volume> missing = volumes.stream()
@@ -306,7 +306,7 @@ final class PodInjector {
             append("/spec/volumes", present, missing);
         }
 
-        private void readinessGates(List<WantedLock> locks) {
+        private void addReadinessGates(List<RequestedLock> locks) {
             List<PodReadinessGate> present = pod.getReadinessGates();
             List<PodReadinessGate> missing = locks.stream()
                     .filter(lock -> lock.spec().exposure().readinessGate() == ReadinessGate.Holder)
@@ -320,7 +320,7 @@ final class PodInjector {
          * Appends the missing image pull Secrets. This does not hide those of the ServiceAccount, which the API server
          * has already copied into a pod that has none of its own.
          */
-        private void pullSecrets(List<String> names) {
+        private void addPullSecrets(List<String> names) {
             List<LocalObjectReference> present = pod.getImagePullSecrets();
             List<LocalObjectReference> missing = names.stream()
                     .map(LocalObjectReference::new)
@@ -332,9 +332,9 @@ final class PodInjector {
         /** Appends values to a list. An empty list is absent from the pod's JSON, so it is created instead. */
         private void append(String path, List<?> present, List<?> missing) {
             if (present.isEmpty() && !missing.isEmpty()) {
-                patch.add(new Addition(path, missing));
+                patch.add(new PatchOperation(path, missing));
             } else {
-                missing.forEach(value -> patch.add(new Addition(path + "/-", value)));
+                missing.forEach(value -> patch.add(new PatchOperation(path + "/-", value)));
             }
         }
     }

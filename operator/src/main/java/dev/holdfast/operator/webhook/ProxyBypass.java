@@ -1,7 +1,7 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.trimming.ProxyVariableSource;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvFromSource;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -31,48 +31,48 @@ final class ProxyBypass {
      * The maximum number of ConfigMaps and Secrets to read for one pod. Each read is an API call that delays the pod's
      * creation.
      */
-    private static final int MOST_SOURCES = 16;
+    private static final int MAX_SOURCES_PER_POD = 16;
 
     /**
      * Classifies the value of a proxy variable or an exclusion list. A proxy variable is {@code EMPTY} or
      * {@code OTHER}.
      */
-    private enum Content {
+    private enum ValueKind {
         EMPTY,
         /** The list contains 127.0.0.1, or is exactly {@code *}, which programs recognize only if it stands alone. */
-        BYPASS,
+        EXCLUDES_LOOPBACK,
         OTHER
     }
 
-    private record Source(ProxyVariableSource kind, String name) {}
+    private record SourceKey(ProxyVariableSource kind, String name) {}
 
-    private final Lookup lookup;
+    private final ClusterLookup lookup;
     private final String namespace;
-    private final Map<Source, Optional<Map<String, String>>> sources = new HashMap<>();
+    private final Map<SourceKey, Optional<Map<String, String>>> variablesBySource = new HashMap<>();
 
-    ProxyBypass(Lookup lookup, String namespace) {
+    ProxyBypass(ClusterLookup lookup, String namespace) {
         this.lookup = lookup;
         this.namespace = namespace;
     }
 
     /** Returns the {@code no_proxy} and {@code NO_PROXY} variables to add after the container's own. May block. */
     List<EnvVar> variablesFor(Container container) {
-        Map<String, Content> known = new HashMap<>();
+        Map<String, ValueKind> known = new HashMap<>();
         boolean knowsAll = true;
         for (EnvFromSource source : container.getEnvFrom()) {
             Optional<Map<String, String>> variables = read(source);
-            variables.ifPresent(found -> found.forEach((name, value) -> known.put(name, content(value, Map.of()))));
+            variables.ifPresent(found -> found.forEach((name, value) -> known.put(name, classify(value, Map.of()))));
             knowsAll &= variables.isPresent();
         }
         for (EnvVar variable : container.getEnv()) {
             if (variable.getName() != null && ProxyVariableSource.isProxyVariable(variable.getName())) {
-                known.put(variable.getName(), content(variable, known));
+                known.put(variable.getName(), classify(variable, known));
             }
         }
         List<EnvVar> added = new ArrayList<>();
         for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
-            if (known.get(list) == Content.OTHER) {
-                added.add(new EnvVar(list, reference(list) + ',' + LOOPBACK, null));
+            if (known.get(list) == ValueKind.OTHER) {
+                added.add(new EnvVar(list, variableReference(list) + ',' + LOOPBACK, null));
             }
         }
         for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
@@ -83,7 +83,7 @@ final class ProxyBypass {
                 // includes 127.0.0.1 by now.
                 String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
                         .filter(other -> isSet(other, known))
-                        .map(ProxyBypass::reference)
+                        .map(ProxyBypass::variableReference)
                         .findAny()
                         .orElse(LOOPBACK);
                 added.add(new EnvVar(list, value, null));
@@ -92,23 +92,23 @@ final class ProxyBypass {
         return added;
     }
 
-    private static boolean isSet(String name, Map<String, Content> known) {
-        return known.getOrDefault(name, Content.EMPTY) != Content.EMPTY;
+    private static boolean isSet(String name, Map<String, ValueKind> known) {
+        return known.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
     }
 
-    private static boolean hasProxyFor(String list, Map<String, Content> known) {
+    private static boolean hasProxyFor(String list, Map<String, ValueKind> known) {
         return ProxyVariableSource.PROXY_VARIABLES.stream()
                 .anyMatch(proxy -> isSet(proxy, known) && proxy.endsWith("proxy") == list.endsWith("proxy"));
     }
 
-    private static String reference(String name) {
+    private static String variableReference(String name) {
         return "$(" + name + ')';
     }
 
-    private Content content(EnvVar variable, Map<String, Content> earlier) {
+    private ValueKind classify(EnvVar variable, Map<String, ValueKind> earlier) {
         EnvVarSource from = variable.getValueFrom();
         if (from == null) {
-            return content(Objects.requireNonNullElse(variable.getValue(), ""), earlier);
+            return classify(Objects.requireNonNullElse(variable.getValue(), ""), earlier);
         }
         Optional<String> value = Optional.empty();
         if (from.getConfigMapKeyRef() != null) {
@@ -118,7 +118,7 @@ final class ProxyBypass {
             var key = from.getSecretKeyRef();
             value = read(ProxyVariableSource.SECRET, key.getName(), key.getKey());
         }
-        return value.map(text -> content(text, Map.of())).orElse(Content.OTHER);
+        return value.map(text -> classify(text, Map.of())).orElse(ValueKind.OTHER);
     }
 
     /**
@@ -126,19 +126,19 @@ final class ProxyBypass {
      *
      * @param earlier the variables that the value may reference
      */
-    private static Content content(String value, Map<String, Content> earlier) {
+    private static ValueKind classify(String value, Map<String, ValueKind> earlier) {
         if (value.isBlank()) {
-            return Content.EMPTY;
+            return ValueKind.EMPTY;
         }
         List<String> enough = Stream.concat(
                         Stream.of(LOOPBACK),
                         ProxyVariableSource.NO_PROXY_VARIABLES.stream()
-                                .filter(list -> earlier.get(list) == Content.BYPASS)
-                                .map(ProxyBypass::reference))
+                                .filter(list -> earlier.get(list) == ValueKind.EXCLUDES_LOOPBACK)
+                                .map(ProxyBypass::variableReference))
                 .toList();
         boolean bypasses = value.strip().equals("*")
                 || enough.stream().anyMatch(entry -> (',' + value.replace(" ", "") + ',').contains(',' + entry + ','));
-        return bypasses ? Content.BYPASS : Content.OTHER;
+        return bypasses ? ValueKind.EXCLUDES_LOOPBACK : ValueKind.OTHER;
     }
 
     /** Returns the proxy variables that an {@code envFrom} source defines, or empty if they cannot be determined. */
@@ -166,11 +166,11 @@ final class ProxyBypass {
     }
 
     private Optional<Map<String, String>> read(ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
-        Source source = new Source(kind, Objects.requireNonNullElse(name, ""));
-        if (sources.size() >= MOST_SOURCES && !sources.containsKey(source)) {
+        SourceKey sourceKey = new SourceKey(kind, Objects.requireNonNullElse(name, ""));
+        if (variablesBySource.size() >= MAX_SOURCES_PER_POD && !variablesBySource.containsKey(sourceKey)) {
             return Optional.empty();
         }
-        return sources.computeIfAbsent(source, _ -> lookup.proxyVariables(kind, namespace, source.name()))
+        return variablesBySource.computeIfAbsent(sourceKey, _ -> lookup.proxyVariables(kind, namespace, sourceKey.name()))
                 .or(() -> isOptional ? Optional.of(Map.of()) : Optional.empty());
     }
 }

@@ -15,12 +15,12 @@ import java.util.Optional;
 
 /** Builds the sidecar's container from {@code resources/manifests/sidecar.yaml} and the operator's settings. */
 final class SidecarContainer {
-    private static final long ROOT = 0;
-    private static final long USER = 65_532;
-    private static final int MANY_ELECTIONS = 10;
+    private static final long ROOT_UID = 0;
+    private static final long NON_ROOT_UID = 65_532;
+    private static final int MANY_ELECTIONS_THRESHOLD = 10;
 
     // This template is shared. Copy it before making changes.
-    private static final Container SIDECAR = Serialization.unmarshal(
+    private static final Container TEMPLATE = Serialization.unmarshal(
             Objects.requireNonNull(SidecarContainer.class.getResourceAsStream("/manifests/sidecar.yaml")),
             Container.class);
 
@@ -29,16 +29,16 @@ final class SidecarContainer {
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
         // Pass only Always or WhenHeld, because older sidecar images know no other value. Immediately affects only the
         // probes.
-        Start told = start == Start.WhenHeld ? start : Start.Always;
-        ContainerBuilder sidecar = new ContainerBuilder(SIDECAR)
+        Start sidecarStartMode = start == Start.WhenHeld ? start : Start.Always;
+        ContainerBuilder sidecar = new ContainerBuilder(TEMPLATE)
                 .withImage(settings.sidecarImage())
                 .withImagePullPolicy(settings.pullPolicy())
                 .withResources(settings.resources())
-                .addToEnv(new EnvVar(SidecarVariables.START, told.name(), null));
+                .addToEnv(new EnvVar(SidecarVariables.START, sidecarStartMode.name(), null));
         if (!settings.logLevel().isEmpty()) {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
         }
-        if (settings.sidecarsResume()) {
+        if (settings.resumesLeasesAfterRestart()) {
             // Use /dev/shm instead of an emptyDir, because kubectl drain refuses to evict pods that have one.
             sidecar.addToEnv(new EnvVar(SidecarVariables.SHARED_MEMORY, "/dev/shm", null));
         }
@@ -46,7 +46,7 @@ final class SidecarContainer {
             sidecar.withStartupProbe(null)
                     // Without a delay, the first liveness probe would often fail and cause a warning Event.
                     .editLivenessProbe()
-                    .withInitialDelaySeconds(SIDECAR.getLivenessProbe().getPeriodSeconds())
+                    .withInitialDelaySeconds(TEMPLATE.getLivenessProbe().getPeriodSeconds())
                     .endLivenessProbe();
         }
         if (start == Start.WhenHeld) {
@@ -62,8 +62,8 @@ final class SidecarContainer {
         }
         // If the pod runs as root, give the sidecar a non-root user, or the kubelet would refuse to start it.
         if (pod.getSecurityContext() != null
-                && Objects.equals(pod.getSecurityContext().getRunAsUser(), ROOT)) {
-            sidecar.editSecurityContext().withRunAsUser(USER).endSecurityContext();
+                && Objects.equals(pod.getSecurityContext().getRunAsUser(), ROOT_UID)) {
+            sidecar.editSecurityContext().withRunAsUser(NON_ROOT_UID).endSecurityContext();
         }
         return sidecar.build();
     }
@@ -72,7 +72,7 @@ final class SidecarContainer {
      * Passes the name of the pod's Kubernetes node to the sidecar, so that a shard can get a standby on a different
      * node.
      */
-    static Container withMachine(Container sidecar) {
+    static Container withKubernetesNodeName(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .addNewEnv()
                 .withName(SidecarVariables.MACHINE)
@@ -88,9 +88,9 @@ final class SidecarContainer {
      * older images ignore it, and because the JVM would announce an environment variable with a log line that is not
      * JSON.
      */
-    static Container forElections(Container sidecar, int elections) {
+    static Container withElectionJvmProfile(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)
-                .withWorkingDir("/app/profiles/" + (elections < MANY_ELECTIONS ? "elections" : "many-elections"))
+                .withWorkingDir("/app/profiles/" + (elections < MANY_ELECTIONS_THRESHOLD ? "elections" : "many-elections"))
                 .build();
     }
 
@@ -110,14 +110,14 @@ final class SidecarContainer {
      * Returns the pod's existing sidecar. A pod has one if it was copied from an injected pod, or if the webhook is
      * reinvoked.
      */
-    static Optional<Container> in(PodSpec pod) {
+    static Optional<Container> findIn(PodSpec pod) {
         return pod.getInitContainers().stream()
                 .filter(container -> PodContract.SIDECAR.equals(container.getName()))
                 .findAny();
     }
 
     /** Whether a container with the sidecar's name was injected by some version of this webhook. */
-    static boolean isOurs(Container container) {
+    static boolean isInjectedSidecar(Container container) {
         return "Always".equals(container.getRestartPolicy())
                 && container.getVolumeMounts().stream()
                         .anyMatch(mount -> PodContract.SIDECAR.equals(mount.getName())

@@ -23,19 +23,19 @@ import java.util.stream.Stream;
  * @param health the port for probes and metrics
  */
 record SidecarPorts(int api, int health) {
-    static final int USUAL_API = SidecarVariables.USUAL_PORT;
+    static final int DEFAULT_API_PORT = SidecarVariables.USUAL_PORT;
 
     /**
      * The first port to try if the default is taken. It is far from the default because Spark also uses 4041, 4042 and
      * so on, and below Linux's ephemeral port range.
      */
-    private static final int SPARE = 14_040;
+    private static final int FIRST_FALLBACK_PORT = 14_040;
 
     /** The lowest port that the unprivileged sidecar can bind. */
-    private static final int LEAST = 1024;
+    private static final int MIN_PORT = 1024;
 
-    private static final int GREATEST = 65_535;
-    private static final Pattern NUMBER = Pattern.compile("\\d{1,5}");
+    private static final int MAX_PORT = 65_535;
+    private static final Pattern PORT_PATTERN = Pattern.compile("\\d{1,5}");
 
     /**
      * Chooses the ports from the pod's annotations, avoiding those of the application. An existing sidecar keeps its
@@ -43,49 +43,49 @@ record SidecarPorts(int api, int health) {
      *
      * @param declared the application's ports, from {@link DeclaredPorts}
      */
-    static SidecarPorts of(Pod pod, Map<Integer, String> declared) throws Refusal {
-        Optional<Setting> api = Setting.of(pod, PodContract.PORT_ANNOTATION);
-        Optional<Setting> health = Setting.of(pod, PodContract.HEALTH_PORT_ANNOTATION);
-        Optional<Container> sidecar = SidecarContainer.in(pod.getSpec());
+    static SidecarPorts of(Pod pod, Map<Integer, String> declared) throws PodRejectedException {
+        Optional<SidecarAnnotation> api = SidecarAnnotation.of(pod, PodContract.PORT_ANNOTATION);
+        Optional<SidecarAnnotation> health = SidecarAnnotation.of(pod, PodContract.HEALTH_PORT_ANNOTATION);
+        Optional<Container> sidecar = SidecarContainer.findIn(pod.getSpec());
         if (sidecar.isPresent()) {
-            SidecarPorts present = in(sidecar.get());
-            requireSame(api, present.api);
-            requireSame(health, present.health);
+            SidecarPorts present = fromContainer(sidecar.get());
+            requireMatchesExistingPort(api, present.api);
+            requireMatchesExistingPort(health, present.health);
             return present;
         }
-        Optional<Integer> askedHealth = asked(health, declared);
-        Optional<Integer> askedApi = asked(api, declared);
-        if (askedApi.isPresent() && askedApi.equals(askedHealth)) {
-            throw Refusals.badPort(
+        Optional<Integer> requestedHealth = requestedPort(health, declared);
+        Optional<Integer> requestedApi = requestedPort(api, declared);
+        if (requestedApi.isPresent() && requestedApi.equals(requestedHealth)) {
+            throw PodRejections.badPort(
                     health.orElseThrow(), "as is " + PodContract.PORT_ANNOTATION + "; the sidecar needs two ports");
         }
-        IntPredicate isFree = port -> !declared.containsKey(port) && port != askedHealth.orElse(0);
-        int chosen = askedApi.isPresent() ? askedApi.get() : first(USUAL_API, SPARE, isFree);
+        IntPredicate isFree = port -> !declared.containsKey(port) && port != requestedHealth.orElse(0);
+        int chosen = requestedApi.isPresent() ? requestedApi.get() : firstFreePort(DEFAULT_API_PORT, FIRST_FALLBACK_PORT, isFree);
         return new SidecarPorts(
                 chosen,
-                askedHealth.isPresent()
-                        ? askedHealth.get()
-                        : first(chosen + 1, SPARE + 1, isFree.and(port -> port != chosen)));
+                requestedHealth.isPresent()
+                        ? requestedHealth.get()
+                        : firstFreePort(chosen + 1, FIRST_FALLBACK_PORT + 1, isFree.and(port -> port != chosen)));
     }
 
     /**
      * Returns the preferred port if it is free, or else the first free fallback port. One always exists, because the
      * request size limit keeps a pod from declaring all ports.
      */
-    private static int first(int preferred, int otherwiseFrom, IntPredicate isFree) {
-        return IntStream.concat(IntStream.of(preferred), IntStream.rangeClosed(otherwiseFrom, GREATEST))
-                .filter(port -> port <= GREATEST && isFree.test(port))
+    private static int firstFreePort(int preferred, int fallbackStart, IntPredicate isFree) {
+        return IntStream.concat(IntStream.of(preferred), IntStream.rangeClosed(fallbackStart, MAX_PORT))
+                .filter(port -> port <= MAX_PORT && isFree.test(port))
                 .findFirst()
                 .orElseThrow();
     }
 
-    private static Optional<Integer> asked(Optional<Setting> setting, Map<Integer, String> declared) throws Refusal {
+    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declared) throws PodRejectedException {
         if (setting.isEmpty()) {
             return Optional.empty();
         }
-        int port = number(setting.get());
+        int port = parsePort(setting.get());
         if (declared.containsKey(port)) {
-            throw Refusals.badPort(
+            throw PodRejections.badPort(
                     setting.get(),
                     "but " + declared.get(port) + " uses that port; write a free one for the sidecar, or"
                             + " remove the annotation");
@@ -93,20 +93,20 @@ record SidecarPorts(int api, int health) {
         return Optional.of(port);
     }
 
-    private static int number(Setting setting) throws Refusal {
-        int port = NUMBER.matcher(setting.text()).matches() ? Integer.parseInt(setting.text()) : 0;
-        if (port < LEAST || port > GREATEST) {
-            throw Refusals.badPort(
-                    setting,
-                    "which is no port for the sidecar; write one number from " + LEAST + " to " + GREATEST
-                            + ", such as \"" + SPARE + '"');
+    private static int parsePort(SidecarAnnotation sidecarAnnotation) throws PodRejectedException {
+        int port = PORT_PATTERN.matcher(sidecarAnnotation.value()).matches() ? Integer.parseInt(sidecarAnnotation.value()) : 0;
+        if (port < MIN_PORT || port > MAX_PORT) {
+            throw PodRejections.badPort(
+                    sidecarAnnotation,
+                    "which is no port for the sidecar; write one number from " + MIN_PORT + " to " + MAX_PORT
+                            + ", such as \"" + FIRST_FALLBACK_PORT + '"');
         }
         return port;
     }
 
-    private static void requireSame(Optional<Setting> setting, int port) throws Refusal {
-        if (setting.isPresent() && number(setting.get()) != port) {
-            throw Refusals.badPort(
+    private static void requireMatchesExistingPort(Optional<SidecarAnnotation> setting, int port) throws PodRejectedException {
+        if (setting.isPresent() && parsePort(setting.get()) != port) {
+            throw PodRejections.badPort(
                     setting.get(),
                     "but the pod is a copy of one whose sidecar has port " + port
                             + "; remove the init container \"holdfast\" from the copy");
@@ -117,18 +117,18 @@ record SidecarPorts(int api, int health) {
      * Reads the ports of an existing sidecar. Falls back to the defaults, because the oldest webhook version set no
      * port variables.
      */
-    private static SidecarPorts in(Container sidecar) {
-        int api = variable(sidecar, SidecarVariables.PORT).orElse(USUAL_API);
+    private static SidecarPorts fromContainer(Container sidecar) {
+        int api = portFromEnv(sidecar, SidecarVariables.PORT).orElse(DEFAULT_API_PORT);
         return new SidecarPorts(
-                api, variable(sidecar, SidecarVariables.HEALTH_PORT).orElse(api + 1));
+                api, portFromEnv(sidecar, SidecarVariables.HEALTH_PORT).orElse(api + 1));
     }
 
-    private static Optional<Integer> variable(Container sidecar, String name) {
+    private static Optional<Integer> portFromEnv(Container sidecar, String name) {
         return sidecar.getEnv().stream()
                 .filter(variable -> name.equals(variable.getName()))
                 .map(EnvVar::getValue)
                 .filter(Objects::nonNull)
-                .filter(NUMBER.asMatchPredicate())
+                .filter(PORT_PATTERN.asMatchPredicate())
                 .map(Integer::valueOf)
                 .findFirst();
     }
@@ -153,7 +153,7 @@ record SidecarPorts(int api, int health) {
     /**
      * Returns a copy of the sidecar container with these ports in its variables, port list, probes and preStop hook.
      */
-    Container setIn(Container manifest) {
+    Container applyTo(Container manifest) {
         Container sidecar = new ContainerBuilder(manifest)
                 .editMatchingEnv(variable -> SidecarVariables.PORT.equals(variable.getName()))
                 .withValue(Integer.toString(api))

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.LimitRange;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -22,40 +22,40 @@ import org.jspecify.annotations.Nullable;
 final class SidecarResources {
     private final PodSpec pod;
     private final ComputeResource resource;
-    private final Bounds bounds;
-    private final ResourceRequirements configured;
-    private final Optional<Asked> askedRequest;
-    private final Optional<Asked> askedLimit;
+    private final LimitRangeConstraints limitRangeConstraints;
+    private final ResourceRequirements chartResources;
+    private final Optional<AnnotatedAmount> annotatedRequest;
+    private final Optional<AnnotatedAmount> annotatedLimit;
 
-    private record Asked(Setting setting, long amount) {}
+    private record AnnotatedAmount(SidecarAnnotation setting, long amount) {}
 
-    private SidecarResources(Pod pod, Bounds bounds, ResourceRequirements configured) throws Refusal {
+    private SidecarResources(Pod pod, LimitRangeConstraints limitRangeConstraints, ResourceRequirements chartResources) throws PodRejectedException {
         this.pod = pod.getSpec();
-        this.resource = bounds.resource();
-        this.bounds = bounds;
-        this.configured = configured;
-        this.askedRequest = asked(Setting.of(pod, resource.requestAnnotation), bounds);
-        this.askedLimit = asked(Setting.of(pod, resource.limitAnnotation), bounds);
+        this.resource = limitRangeConstraints.resource();
+        this.limitRangeConstraints = limitRangeConstraints;
+        this.chartResources = chartResources;
+        this.annotatedRequest = parseAnnotation(SidecarAnnotation.of(pod, resource.requestAnnotation), limitRangeConstraints);
+        this.annotatedLimit = parseAnnotation(SidecarAnnotation.of(pod, resource.limitAnnotation), limitRangeConstraints);
     }
 
     /**
      * Returns the CPU and memory requirements for a pod's new sidecar.
      *
-     * @param configured the chart's sidecar resources
+     * @param chartResources the chart's sidecar resources
      */
-    static ResourceRequirements of(Pod pod, ResourceRequirements configured, List<LimitRange> ranges) throws Refusal {
-        ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(configured);
+    static ResourceRequirements of(Pod pod, ResourceRequirements chartResources, List<LimitRange> ranges) throws PodRejectedException {
+        ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(chartResources);
         for (ComputeResource resource : ComputeResource.values()) {
-            new SidecarResources(pod, Bounds.of(resource, ranges), configured).choose(chosen);
+            new SidecarResources(pod, LimitRangeConstraints.of(resource, ranges), chartResources).chooseRequestAndLimit(chosen);
         }
         return chosen.build();
     }
 
-    /** Returns a patch that raises the pod-level requests to cover the injected containers; see {@link PodBudget}. */
-    static List<Addition> growthOfPod(PodSpec pod, Container sidecar, Optional<Container> wait) {
+    /** Returns a patch that raises the pod-level requests to cover the injected containers; see {@link PodLevelResources}. */
+    static List<PatchOperation> podLevelRequestPatch(PodSpec pod, Container sidecar, Optional<Container> wait) {
         return Stream.of(ComputeResource.values())
-                .flatMap(resource -> new PodBudget(pod, resource)
-                                .growth(
+                .flatMap(resource -> new PodLevelResources(pod, resource)
+                                .requestIncreasePatch(
                                         resource.requestIn(sidecar.getResources())
                                                 .orElse(0L),
                                         wait.flatMap(it -> resource.requestIn(it.getResources()))
@@ -68,7 +68,7 @@ final class SidecarResources {
      * Returns the resources of the {@link WaitContainer}, which runs alongside the sidecar and before the application.
      * Where possible it requests no more than the application, so that the pod's effective request does not grow.
      */
-    static ResourceRequirements forWait(PodSpec pod, ResourceRequirements sidecar, List<LimitRange> ranges) {
+    static ResourceRequirements forWaitContainer(PodSpec pod, ResourceRequirements sidecar, List<LimitRange> ranges) {
         ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(sidecar);
         for (ComputeResource resource : ComputeResource.values()) {
             Optional<Long> limit = resource.limitIn(sidecar);
@@ -80,82 +80,82 @@ final class SidecarResources {
             // The Guaranteed QoS class requires equal requests and limits in all containers.
             boolean mayBeGuaranteed = limit.equals(Optional.of(request)) && ofApplication > 0;
             if (ofApplication < request && !mayBeGuaranteed) {
-                Bounds bounds = Bounds.of(resource, ranges);
-                long least =
-                        Math.max(bounds.min(), limit.map(bounds::leastRequest).orElse(0L));
-                chosen.addToRequests(resource.key, new Quantity(resource.format(Math.max(least, ofApplication))));
+                LimitRangeConstraints limitRangeConstraints = LimitRangeConstraints.of(resource, ranges);
+                long minRequest =
+                        Math.max(limitRangeConstraints.min(), limit.map(limitRangeConstraints::minRequestFor).orElse(0L));
+                chosen.addToRequests(resource.resourceName, new Quantity(resource.format(Math.max(minRequest, ofApplication))));
             }
         }
         return chosen.build();
     }
 
-    private static Optional<Asked> asked(Optional<Setting> annotation, Bounds bounds) throws Refusal {
+    private static Optional<AnnotatedAmount> parseAnnotation(Optional<SidecarAnnotation> annotation, LimitRangeConstraints limitRangeConstraints) throws PodRejectedException {
         if (annotation.isEmpty()) {
             return Optional.empty();
         }
-        Setting setting = annotation.get();
-        ComputeResource resource = bounds.resource();
-        String example = "; write for example " + resource.format(resource.usualLimit);
-        long amount = resource.parse(setting.text())
-                .orElseThrow(() -> Refusals.badResources(setting, "which is no quantity of " + resource.key + example));
-        if (amount > resource.most || (amount > 0 && amount < resource.step)) {
-            throw Refusals.badResources(setting, "so its unit is wrong or missing" + example);
+        SidecarAnnotation sidecarAnnotation = annotation.get();
+        ComputeResource resource = limitRangeConstraints.resource();
+        String example = "; write for example " + resource.format(resource.fallbackLimit);
+        long amount = resource.parse(sidecarAnnotation.value())
+                .orElseThrow(() -> PodRejections.badResources(sidecarAnnotation, "which is no quantity of " + resource.resourceName + example));
+        if (amount > resource.maxPlausibleAmount || (amount > 0 && amount < resource.granularity)) {
+            throw PodRejections.badResources(sidecarAnnotation, "so its unit is wrong or missing" + example);
         }
-        if (setting.key().equals(resource.limitAnnotation) && amount < resource.leastLimit) {
-            throw Refusals.badResources(
-                    setting, "but the sidecar needs at least " + resource.format(resource.leastLimit) + example);
+        if (sidecarAnnotation.key().equals(resource.limitAnnotation) && amount < resource.minLimit) {
+            throw PodRejections.badResources(
+                    sidecarAnnotation, "but the sidecar needs at least " + resource.format(resource.minLimit) + example);
         }
-        if (amount != bounds.nearest(amount)) {
-            throw Refusals.badResources(
-                    setting,
-                    "but " + bounds.source() + (amount < bounds.min() ? " demands at least " : " allows at most ")
-                            + resource.format(bounds.nearest(amount)) + "; write that, or remove the annotation");
+        if (amount != limitRangeConstraints.clamp(amount)) {
+            throw PodRejections.badResources(
+                    sidecarAnnotation,
+                    "but " + limitRangeConstraints.description() + (amount < limitRangeConstraints.min() ? " demands at least " : " allows at most ")
+                            + resource.format(limitRangeConstraints.clamp(amount)) + "; write that, or remove the annotation");
         }
-        return Optional.of(new Asked(setting, amount));
+        return Optional.of(new AnnotatedAmount(sidecarAnnotation, amount));
     }
 
-    private void choose(ResourceRequirementsBuilder chosen) throws Refusal {
-        Optional<Long> wanted = askedRequest
-                .map(Asked::amount)
-                .or(() -> resource.requestIn(configured)
-                        .or(() -> askedLimit.map(Asked::amount))
-                        .or(() -> bounds.ratio().map(_ -> resource.usualLimit))
-                        .map(amount -> Math.min(amount, new PodBudget(pod, resource).room())));
+    private void chooseRequestAndLimit(ResourceRequirementsBuilder chosen) throws PodRejectedException {
+        Optional<Long> wanted = annotatedRequest
+                .map(AnnotatedAmount::amount)
+                .or(() -> resource.requestIn(chartResources)
+                        .or(() -> annotatedLimit.map(AnnotatedAmount::amount))
+                        .or(() -> limitRangeConstraints.maxRatioThousandths().map(_ -> resource.fallbackLimit))
+                        .map(amount -> Math.min(amount, new PodLevelResources(pod, resource).headroom())));
         if (wanted.isEmpty()) {
             return;
         }
-        long request = bounds.nearest(wanted.get());
-        Optional<Long> limit = askedLimit.isPresent() ? askedLimit.map(Asked::amount) : limitFor(request);
+        long request = limitRangeConstraints.clamp(wanted.get());
+        Optional<Long> limit = annotatedLimit.isPresent() ? annotatedLimit.map(AnnotatedAmount::amount) : limitFor(request);
         if (limit.isPresent()) {
-            if (askedRequest.isPresent()) {
-                requireFit(askedRequest.get(), limit.get());
+            if (annotatedRequest.isPresent()) {
+                requireRequestFitsLimit(annotatedRequest.get(), limit.get());
             } else {
-                request = Math.max(Math.min(request, limit.get()), bounds.leastRequest(limit.get()));
+                request = Math.max(Math.min(request, limit.get()), limitRangeConstraints.minRequestFor(limit.get()));
             }
-            if (!limit.equals(resource.in(configured.getLimits()))) {
-                chosen.addToLimits(resource.key, new Quantity(resource.format(limit.get())));
+            if (!limit.equals(resource.amountIn(chartResources.getLimits()))) {
+                chosen.addToLimits(resource.resourceName, new Quantity(resource.format(limit.get())));
             }
         }
-        if (!Optional.of(request).equals(resource.in(configured.getRequests()))) {
-            chosen.addToRequests(resource.key, new Quantity(resource.format(request)));
+        if (!Optional.of(request).equals(resource.amountIn(chartResources.getRequests()))) {
+            chosen.addToRequests(resource.resourceName, new Quantity(resource.format(request)));
         }
     }
 
     /** Returns the sidecar's limit if no annotation sets one, or empty if it needs no limit. */
-    private Optional<Long> limitFor(long request) throws Refusal {
-        Optional<Long> ofChart = resource.in(configured.getLimits());
-        if (ofChart.isPresent() && bounds.max() < Math.min(ofChart.get(), resource.leastLimit)) {
-            throw Refusals.tooNarrow(bounds, resource);
+    private Optional<Long> limitFor(long request) throws PodRejectedException {
+        Optional<Long> ofChart = resource.amountIn(chartResources.getLimits());
+        if (ofChart.isPresent() && limitRangeConstraints.max() < Math.min(ofChart.get(), resource.minLimit)) {
+            throw PodRejections.limitRangeMaxTooLow(limitRangeConstraints, resource);
         }
-        return ofChart.or(() -> demandedLimit(request)).map(wanted -> {
+        return ofChart.or(() -> limitRequiredByLimitRange(request)).map(wanted -> {
             long limit = Math.min(wanted, resource.limitIn(pod.getResources()).orElse(wanted));
-            if (askedRequest.isPresent()) {
+            if (annotatedRequest.isPresent()) {
                 // Stay at or above the minimum limit, so that a ratio violation is reported against the request
                 // annotation.
-                long greatest = Math.max(resource.leastLimit, bounds.greatestLimit(request));
-                limit = Math.max(request, Math.min(limit, greatest));
+                long maxLimit = Math.max(resource.minLimit, limitRangeConstraints.maxLimitFor(request));
+                limit = Math.max(request, Math.min(limit, maxLimit));
             }
-            return bounds.nearest(limit);
+            return limitRangeConstraints.clamp(limit);
         });
     }
 
@@ -163,28 +163,28 @@ final class SidecarResources {
      * Returns a limit if a LimitRange requires one. With a maximum ratio, it may be below the LimitRange's default,
      * because a generous limit would force every sidecar to request far more than it uses.
      */
-    private Optional<Long> demandedLimit(long request) {
-        if (bounds.defaultLimit().isEmpty() && bounds.ratio().isEmpty()) {
+    private Optional<Long> limitRequiredByLimitRange(long request) {
+        if (limitRangeConstraints.defaultLimit().isEmpty() && limitRangeConstraints.maxRatioThousandths().isEmpty()) {
             return Optional.empty();
         }
         long limit = Math.min(
-                bounds.defaultLimit().orElse(resource.most),
-                Math.max(resource.usualLimit, bounds.greatestLimit(request)));
-        return Optional.of(Math.max(resource.leastLimit, limit));
+                limitRangeConstraints.defaultLimit().orElse(resource.maxPlausibleAmount),
+                Math.max(resource.fallbackLimit, limitRangeConstraints.maxLimitFor(request)));
+        return Optional.of(Math.max(resource.minLimit, limit));
     }
 
-    private void requireFit(Asked request, long limit) throws Refusal {
+    private void requireRequestFitsLimit(AnnotatedAmount request, long limit) throws PodRejectedException {
         if (request.amount > limit) {
-            throw Refusals.badResources(
+            throw PodRejections.badResources(
                     request.setting,
                     "which is more than the " + resource.format(limit) + " of " + resource.limitAnnotation
                             + "; lower the one or raise the other");
         }
-        if (!bounds.allowsRatio(request.amount, limit)) {
-            throw Refusals.badResources(
+        if (!limitRangeConstraints.allowsRatio(request.amount, limit)) {
+            throw PodRejections.badResources(
                     request.setting,
-                    "but maxLimitRequestRatio of " + bounds.source() + " demands at least "
-                            + resource.format(bounds.leastRequest(limit)) + " for a limit of " + resource.format(limit)
+                    "but maxLimitRequestRatio of " + limitRangeConstraints.description() + " demands at least "
+                            + resource.format(limitRangeConstraints.minRequestFor(limit)) + " for a limit of " + resource.format(limit)
                             + "; write that, or remove the annotation");
         }
     }
@@ -193,31 +193,31 @@ final class SidecarResources {
      * Returns warnings if the pod-level resources leave too little for a new sidecar, or if the sidecar lowers the
      * pod's QoS class.
      *
-     * @param configured the resources that were passed to {@link #of}
+     * @param chartResources the resources that were passed to {@link #of}
      * @param chosen the resources that it returned
      */
     static List<String> warnings(
-            Pod pod, ResourceRequirements configured, ResourceRequirements chosen, List<LimitRange> ranges) {
+            Pod pod, ResourceRequirements chartResources, ResourceRequirements chosen, List<LimitRange> ranges) {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
-            long room = new PodBudget(pod.getSpec(), resource).room();
+            long room = new PodLevelResources(pod.getSpec(), resource).headroom();
             long usual = Math.min(
-                    resource.requestIn(configured).orElse(0L),
-                    resource.limitIn(chosen).orElse(ComputeResource.ENDLESS));
+                    resource.requestIn(chartResources).orElse(0L),
+                    resource.limitIn(chosen).orElse(ComputeResource.UNLIMITED));
             // A LimitRange may require more, in which case the API server rejects the pod.
             long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
-            if (room < wanted && Setting.of(pod, resource.requestAnnotation).isEmpty()) {
+            if (room < wanted && SidecarAnnotation.of(pod, resource.requestAnnotation).isEmpty()) {
                 warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
-                        + resource.format(wanted) + " of " + resource.key
+                        + resource.format(wanted) + " of " + resource.resourceName
                         + " that it needs; raise it, or lower the containers' requests");
             }
         }
         ComputeResource memory = ComputeResource.MEMORY;
         memory.limitIn(pod.getSpec().getResources())
-                .filter(limit -> limit < memory.leastLimit)
+                .filter(limit -> limit < memory.minLimit)
                 .ifPresent(limit -> warnings.add("spec.resources limits this pod to " + memory.format(limit)
                         + " of memory, but the Holdfast sidecar alone needs a limit of "
-                        + memory.format(memory.leastLimit) + "; raise it"));
+                        + memory.format(memory.minLimit) + "; raise it"));
         if (isGuaranteedByContainers(pod.getSpec()) && !mayBeGuaranteed(chosen, ranges)) {
             warnings.add("the Holdfast sidecar changes this pod's QoS class from Guaranteed to Burstable; set the"
                     + " annotations holdfast.dev/sidecar-{cpu,memory}-{request,limit}, with equal requests and limits");
@@ -233,7 +233,7 @@ final class SidecarResources {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(pod.getResources()).isEmpty()
                         && Stream.concat(pod.getContainers().stream(), pod.getInitContainers().stream())
-                                .allMatch(container -> requestsItsLimit(resource, container.getResources())));
+                                .allMatch(container -> requestEqualsLimit(resource, container.getResources())));
     }
 
     /**
@@ -243,17 +243,17 @@ final class SidecarResources {
     private static boolean mayBeGuaranteed(ResourceRequirements sidecar, List<LimitRange> ranges) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(sidecar).isEmpty()
-                        ? Bounds.of(resource, ranges).defaultLimit().isPresent()
-                        : requestsItsLimit(resource, sidecar));
+                        ? LimitRangeConstraints.of(resource, ranges).defaultLimit().isPresent()
+                        : requestEqualsLimit(resource, sidecar));
     }
 
-    private static boolean requestsItsLimit(ComputeResource resource, @Nullable ResourceRequirements resources) {
+    private static boolean requestEqualsLimit(ComputeResource resource, @Nullable ResourceRequirements resources) {
         Optional<Long> limit = resource.limitIn(resources);
         return limit.orElse(0L) > 0 && limit.equals(resource.requestIn(resources));
     }
 
     /** Returns a warning if the sidecar's CPU limit is too low to acquire this many shards without timeouts. */
-    static Optional<String> warningFor(Container sidecar, int shards) {
+    static Optional<String> shardCpuLimitWarning(Container sidecar, int shards) {
         int millicores = Math.min(4 * shards, 500);
         return Optional.ofNullable(sidecar.getResources())
                 .map(resources -> resources.getLimits().get("cpu"))

@@ -31,39 +31,39 @@ import java.util.stream.Collectors;
  * deletes a lock while its pods run, their other locks still need a current token and password.
  */
 final class SidecarVolumes {
-    private static final long TOKEN_SECONDS = 3600;
+    private static final long TOKEN_EXPIRATION_SECONDS = 3600;
     /**
      * The files are world-readable, because root owns them and the sidecar may run as any user. The kubelet restricts
      * only the token: to the user if all containers run as the same one, and to the group if the pod has an
      * {@code fsGroup}.
      */
-    private static final int MODE = 0444;
+    private static final int FILE_MODE = 0444;
 
     /** The name of the volume with the lock files. */
-    static final String LOCKS = "holdfast-locks";
+    static final String LOCKS_VOLUME_NAME = "holdfast-locks";
 
     private SidecarVolumes() {}
 
-    static List<Volume> of(List<WantedLock> locks, Collection<WantedCredentials> credentials, Start start) {
+    static List<Volume> of(List<RequestedLock> locks, Collection<CredentialFiles> credentials, Start start) {
         List<VolumeProjection> sources = new ArrayList<>();
-        credentials.forEach(wanted -> sources.add(credentialFiles(wanted)));
-        sources.add(token());
-        sources.add(authority());
-        sources.add(labels());
-        locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotation(lock)));
+        credentials.forEach(wanted -> sources.add(credentialsProjection(wanted)));
+        sources.add(serviceAccountTokenProjection());
+        sources.add(apiServerCaProjection());
+        sources.add(podLabelsProjection());
+        locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotationProjection(lock)));
         if (start == Start.WhenHeld) {
-            sources.add(whenHeldMark());
+            sources.add(whenHeldMarkerProjection());
         }
         return List.of(
                 volume(PodContract.SIDECAR, sources),
-                volume(LOCKS, locks.stream().map(SidecarVolumes::lockFile).toList()));
+                volume(LOCKS_VOLUME_NAME, locks.stream().map(SidecarVolumes::lockFileProjection).toList()));
     }
 
     /**
      * Returns the volume in which a sidecar from an older webhook version saves its leases, if this sidecar mounts it.
      * A copy of such a pod still needs the volume.
      */
-    static Optional<Volume> stateOf(Container sidecar) {
+    static Optional<Volume> legacyStateVolume(Container sidecar) {
         return sidecar.getVolumeMounts().stream()
                 .filter(mount -> "/var/run/holdfast".equals(mount.getMountPath()))
                 .findAny()
@@ -80,7 +80,7 @@ final class SidecarVolumes {
         return new VolumeBuilder()
                 .withName(name)
                 .withNewProjected()
-                .withDefaultMode(MODE)
+                .withDefaultMode(FILE_MODE)
                 .withSources(sources)
                 .endProjected()
                 .build();
@@ -103,7 +103,7 @@ final class SidecarVolumes {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    private static VolumeProjection lockFile(WantedLock lock) {
+    private static VolumeProjection lockFileProjection(RequestedLock lock) {
         String key = LockFile.name(lock.name());
         return new VolumeProjectionBuilder()
                 .withNewSecret()
@@ -113,7 +113,7 @@ final class SidecarVolumes {
                 .build();
     }
 
-    private static VolumeProjection credentialFiles(WantedCredentials wanted) {
+    private static VolumeProjection credentialsProjection(CredentialFiles wanted) {
         String folder = SidecarFiles.credentials(wanted.nodeSet()) + "/";
         return new VolumeProjectionBuilder()
                 .withNewSecret()
@@ -127,16 +127,16 @@ final class SidecarVolumes {
     }
 
     /** Projects a service account token for the sidecar, because the pod may have disabled automounting. */
-    private static VolumeProjection token() {
+    private static VolumeProjection serviceAccountTokenProjection() {
         return new VolumeProjectionBuilder()
                 .withNewServiceAccountToken()
-                .withExpirationSeconds(TOKEN_SECONDS)
+                .withExpirationSeconds(TOKEN_EXPIRATION_SECONDS)
                 .withPath(SidecarFiles.API_TOKEN)
                 .endServiceAccountToken()
                 .build();
     }
 
-    private static VolumeProjection authority() {
+    private static VolumeProjection apiServerCaProjection() {
         return new VolumeProjectionBuilder()
                 .withNewConfigMap()
                 .withName("kube-root-ca.crt")
@@ -149,7 +149,7 @@ final class SidecarVolumes {
      * Projects the pod's labels, which {@code prefer} matches against. Every pod gets them, because {@code prefer} may
      * be added to a lock while its pods run.
      */
-    private static VolumeProjection labels() {
+    private static VolumeProjection podLabelsProjection() {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()
@@ -161,7 +161,7 @@ final class SidecarVolumes {
     }
 
     /** Projects the annotation that requests a hand-over. The kubelet updates the file within about a second. */
-    private static VolumeProjection resignAnnotation(WantedLock lock) {
+    private static VolumeProjection resignAnnotationProjection(RequestedLock lock) {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()
@@ -177,7 +177,7 @@ final class SidecarVolumes {
      * debug} may lose its annotations and its sidecar, but keeps its volumes. The admission policy
      * {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
      */
-    private static VolumeProjection whenHeldMark() {
+    private static VolumeProjection whenHeldMarkerProjection() {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()
@@ -198,21 +198,21 @@ final class SidecarVolumes {
      * @param isOptional whether the pod may start without the files. The volume's other files are then still updated
      *     after the Secret is deleted
      */
-    record WantedCredentials(String nodeSet, String secret, List<String> files, boolean isOptional) {
+    record CredentialFiles(String nodeSet, String secret, List<String> files, boolean isOptional) {
 
-        private static final List<String> LOGIN = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
+        private static final List<String> LOGIN_FILES = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
         /** The credentials of the cluster-wide node set. The CA is optional, because it exists only with TLS. */
-        static final List<WantedCredentials> OF_CLUSTER = List.of(
-                new WantedCredentials(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN, false),
-                new WantedCredentials(
+        static final List<CredentialFiles> FOR_CLUSTER_NODE_SET = List.of(
+                new CredentialFiles(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN_FILES, false),
+                new CredentialFiles(
                         PodContract.CLUSTER_NODE_SET,
                         PodContract.CLUSTER_CREDENTIALS,
                         List.of(SidecarFiles.NODE_AUTHORITY),
                         true));
 
         /** Returns the credentials files for a node set, or empty if its nodes need no credentials. */
-        static Optional<WantedCredentials> of(RedisNodeSet nodeSet) {
+        static Optional<CredentialFiles> of(RedisNodeSet nodeSet) {
             String name = nodeSet.getMetadata().getName();
             External external = nodeSet.getSpec().external();
             return external == null
@@ -227,11 +227,11 @@ final class SidecarVolumes {
                             .map(secret -> of(name, secret, external.tls(), false));
         }
 
-        private static WantedCredentials of(String nodeSet, String secret, Tls tls, boolean isOptional) {
+        private static CredentialFiles of(String nodeSet, String secret, Tls tls, boolean isOptional) {
             List<String> files = tls == Tls.On
                     ? List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD, SidecarFiles.NODE_AUTHORITY)
-                    : LOGIN;
-            return new WantedCredentials(nodeSet, secret, files, isOptional);
+                    : LOGIN_FILES;
+            return new CredentialFiles(nodeSet, secret, files, isOptional);
         }
     }
 }

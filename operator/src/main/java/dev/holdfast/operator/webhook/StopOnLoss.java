@@ -4,7 +4,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ProbePaths;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -37,21 +37,21 @@ final class StopOnLoss {
      * The liveness probe's failure threshold. It tolerates five seconds without responses, enough for a sidecar
      * restart.
      */
-    private static final int FAILURES = 6;
+    private static final int PROBE_FAILURE_THRESHOLD = 6;
 
     /**
      * The longest time from the last successful probe until the kubelet acts: the failed probes, the last one's
      * timeout, and a margin.
      */
-    private static final long NOTICE_SECONDS = FAILURES + 1 + 2;
+    private static final long MAX_DETECTION_SECONDS = PROBE_FAILURE_THRESHOLD + 1 + 2;
 
     /** The kubelet waits at least this long after SIGTERM, also if a preStop hook has used up the grace period. */
-    private static final long LEAST_GRACE_SECONDS = 2;
+    private static final long MIN_GRACE_SECONDS = 2;
 
     private static final long DEFAULT_GRACE_SECONDS = 30;
 
     /** Caps the grace period in calculations. It is longer than any lease, and prevents an overflow. */
-    private static final long LONGEST_GRACE_SECONDS = 86_400;
+    private static final long MAX_GRACE_SECONDS = 86_400;
 
     private final PodSpec pod;
     private final Probe probe;
@@ -76,37 +76,37 @@ final class StopOnLoss {
                 .withPeriodSeconds(1)
                 .withTimeoutSeconds(1)
                 .withSuccessThreshold(1)
-                .withFailureThreshold(FAILURES)
+                .withFailureThreshold(PROBE_FAILURE_THRESHOLD)
                 .build();
     }
 
     /** Returns an instance if the pod has {@code holdfast.dev/on-lost: Stop}, and otherwise empty. */
     static Optional<StopOnLoss> of(Pod pod, SidecarPorts ports) {
-        return asked(pod).equals(STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
+        return onLostValue(pod).equals(STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
     }
 
     /**
      * Rejects a pod with an unknown {@code holdfast.dev/on-lost} value, or whose containers the kubelet could not stop
      * in time.
      */
-    static void check(Pod pod, Start start, SidecarPorts ports, List<WantedLock> locks) throws Refusal {
-        String asked = asked(pod);
-        Optional<String> problem = switch (asked) {
+    static void check(Pod pod, Start start, SidecarPorts ports, List<RequestedLock> locks) throws PodRejectedException {
+        String onLostValue = onLostValue(pod);
+        Optional<String> problem = switch (onLostValue) {
             case CONTINUE -> Optional.empty();
             case STOP ->
-                new StopOnLoss(pod.getSpec(), ports).obstacle(start, locks).map(why -> "Stop, but " + why);
-            default -> Optional.of('"' + asked + "\"; write Stop or Continue, or leave it out");
+                new StopOnLoss(pod.getSpec(), ports).findIncompatibility(start, locks).map(why -> "Stop, but " + why);
+            default -> Optional.of('"' + onLostValue + "\"; write Stop or Continue, or leave it out");
         };
         if (problem.isPresent()) {
-            throw Refusals.badOnLost(problem.get());
+            throw PodRejections.badOnLost(problem.get());
         }
     }
 
-    private static String asked(Pod pod) {
+    private static String onLostValue(Pod pod) {
         return pod.getMetadata().getAnnotations().getOrDefault(PodContract.ON_LOST_ANNOTATION, CONTINUE);
     }
 
-    private Optional<String> obstacle(Start start, List<WantedLock> locks) {
+    private Optional<String> findIncompatibility(Start start, List<RequestedLock> locks) {
         if (start != Start.WhenHeld) {
             return Optional.of("the containers would start without the lock; also set holdfast.dev/start: WhenHeld");
         }
@@ -114,7 +114,7 @@ final class StopOnLoss {
             return Optional.of("the kubelet would restart the containers without the lock; set restartPolicy: Never,"
                     + " which Jobs and single pods allow");
         }
-        if (sidecarIndex().isPresent() && variableIndex().isEmpty()) {
+        if (sidecarIndex().isPresent() && stopTimeVariableIndex().isEmpty()) {
             return Optional.of(
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
@@ -122,23 +122,23 @@ final class StopOnLoss {
                 // Skip init containers that other webhooks have put before the sidecar, because they do not run under
                 // the lock.
                 .skip(sidecarIndex().orElse(0))
-                .filter(container -> !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isOurs(container))
+                .filter(container -> !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isWaitContainer(container))
                 .findFirst()
                 .map(container -> "no probe can end the init container \"" + container.getName()
                         + "\"; do its work in a regular container")
                 .or(() -> pod.getContainers().stream()
-                        .flatMap(container -> obstacleIn(container).stream()
+                        .flatMap(container -> findIncompatibilityIn(container).stream()
                                 .map(why -> "container \"" + container.getName() + "\" has " + why))
                         .findFirst())
                 .or(() -> locks.stream()
-                        .flatMap(lock -> obstacleIn(lock).stream())
+                        .flatMap(lock -> findIncompatibilityIn(lock).stream())
                         .findFirst());
     }
 
-    private Optional<String> obstacleIn(Container container) {
+    private Optional<String> findIncompatibilityIn(Container container) {
         if (container.getLivenessProbe() != null
                 && !probe.equals(container.getLivenessProbe())
-                && !(variableIndex().isPresent() && Istio.isRedirected(probe, container))) {
+                && !(stopTimeVariableIndex().isPresent() && IstioCompatibility.isRewrittenProbe(probe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
         }
@@ -159,19 +159,19 @@ final class StopOnLoss {
      * Returns an error if the lock's lease or {@code maxHold} is shorter than twice the pod's stop time. Just before a
      * renewal, only a little more than half of a lease is still valid.
      */
-    private Optional<String> obstacleIn(WantedLock lock) {
-        Duration needed = Duration.ofSeconds(2 * seconds());
+    private Optional<String> findIncompatibilityIn(RequestedLock lock) {
+        Duration needed = Duration.ofSeconds(2 * maxStopSeconds());
         String field = isShorter(lock.spec().leaseDuration(), needed)
                 ? "leaseDuration"
                 : isShorter(lock.spec().maxHold(), needed) ? "maxHold" : "";
         if (field.isEmpty()) {
             return Optional.empty();
         }
-        String otherwise = grace() > LEAST_GRACE_SECONDS
-                ? ", or lower the pod's terminationGracePeriodSeconds from " + grace() + " (with " + LEAST_GRACE_SECONDS
-                        + ", " + 2 * seconds(LEAST_GRACE_SECONDS) + "s is enough)"
+        String otherwise = gracePeriodSeconds() > MIN_GRACE_SECONDS
+                ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with " + MIN_GRACE_SECONDS
+                        + ", " + 2 * maxStopSeconds(MIN_GRACE_SECONDS) + "s is enough)"
                 : "";
-        return Optional.of("the kubelet needs up to " + seconds() + "s to end this pod, and lock \"" + lock.name()
+        return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \"" + lock.name()
                 + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's' + otherwise);
     }
 
@@ -180,24 +180,24 @@ final class StopOnLoss {
     }
 
     /** Returns how long the containers may keep running after their last successful probe. */
-    private long seconds() {
-        return seconds(Math.min(grace(), LONGEST_GRACE_SECONDS));
+    private long maxStopSeconds() {
+        return maxStopSeconds(Math.min(gracePeriodSeconds(), MAX_GRACE_SECONDS));
     }
 
     /**
      * Returns the worst-case stop time for a grace period. The kubelet may stop the containers one after another, and
      * takes a second to notice each exit.
      */
-    private long seconds(long grace) {
-        return NOTICE_SECONDS
+    private long maxStopSeconds(long gracePeriodSeconds) {
+        return MAX_DETECTION_SECONDS
                 + pod.getContainers().stream()
-                        .mapToLong(container -> 1 + grace + (hasPreStop(container) ? LEAST_GRACE_SECONDS : 0))
+                        .mapToLong(container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_GRACE_SECONDS : 0))
                         .sum();
     }
 
-    private long grace() {
+    private long gracePeriodSeconds() {
         return Math.max(
-                LEAST_GRACE_SECONDS,
+                MIN_GRACE_SECONDS,
                 Objects.requireNonNullElse(pod.getTerminationGracePeriodSeconds(), DEFAULT_GRACE_SECONDS));
     }
 
@@ -208,9 +208,9 @@ final class StopOnLoss {
     /**
      * Returns the sidecar with a variable for the pod's stop time, which is the validity that it needs to pass a probe.
      */
-    Container tell(Container sidecar) {
+    Container withStopTimeVariable(Container sidecar) {
         return new ContainerBuilder(sidecar)
-                .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, seconds() + "s", null))
+                .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, maxStopSeconds() + "s", null))
                 .build();
     }
 
@@ -218,18 +218,18 @@ final class StopOnLoss {
      * Returns a patch that adds the missing probes. It also updates an existing sidecar's stop time, because the pod
      * may have changed since injection.
      */
-    List<Addition> additions() {
-        List<Addition> patch = new ArrayList<>();
+    List<PatchOperation> buildPatch() {
+        List<PatchOperation> patch = new ArrayList<>();
         for (int i = 0; i < pod.getContainers().size(); i++) {
             if (pod.getContainers().get(i).getLivenessProbe() == null) {
-                patch.add(new Addition("/spec/containers/" + i + "/livenessProbe", probe));
+                patch.add(new PatchOperation("/spec/containers/" + i + "/livenessProbe", probe));
             }
         }
-        variableIndex().ifPresent(variable -> {
+        stopTimeVariableIndex().ifPresent(variable -> {
             int sidecar = sidecarIndex().orElseThrow();
-            String time = seconds() + "s";
-            if (!time.equals(environmentOfSidecar().get(variable).getValue())) {
-                patch.add(new Addition("/spec/initContainers/" + sidecar + "/env/" + variable + "/value", time));
+            String time = maxStopSeconds() + "s";
+            if (!time.equals(sidecarEnv().get(variable).getValue())) {
+                patch.add(new PatchOperation("/spec/initContainers/" + sidecar + "/env/" + variable + "/value", time));
             }
         });
         return patch;
@@ -242,13 +242,13 @@ final class StopOnLoss {
                 .findFirst();
     }
 
-    private List<EnvVar> environmentOfSidecar() {
+    private List<EnvVar> sidecarEnv() {
         OptionalInt index = sidecarIndex();
         return index.isPresent() ? pod.getInitContainers().get(index.getAsInt()).getEnv() : List.of();
     }
 
-    private OptionalInt variableIndex() {
-        List<EnvVar> environment = environmentOfSidecar();
+    private OptionalInt stopTimeVariableIndex() {
+        List<EnvVar> environment = sidecarEnv();
         return IntStream.range(0, environment.size())
                 .filter(i ->
                         SidecarVariables.STOP_WITHIN.equals(environment.get(i).getName()))

@@ -2,7 +2,7 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.SidecarVariables;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.EnvVar;
@@ -29,7 +29,7 @@ import java.util.stream.IntStream;
  * create a container. See decision 62 in docs/decisions.md.
  */
 final class WaitContainer {
-    private static final String VOLUME = "holdfast-start";
+    private static final String START_GATE_VOLUME = "holdfast-start";
 
     private WaitContainer() {}
 
@@ -45,10 +45,10 @@ final class WaitContainer {
                 .withSecurityContext(sidecar.getSecurityContext())
                 .withTerminationMessagePolicy(sidecar.getTerminationMessagePolicy())
                 .build();
-        return SidecarContainer.forElections(wait, 0);
+        return SidecarContainer.withElectionJvmProfile(wait, 0);
     }
 
-    static boolean isOurs(Container container) {
+    static boolean isWaitContainer(Container container) {
         return PodContract.WAIT_CONTAINER.equals(container.getName())
                 && container.getArgs().contains(PodContract.WAIT_ARGUMENT);
     }
@@ -57,10 +57,10 @@ final class WaitContainer {
      * Returns the index of an existing wait container among the init containers. A pod has one if it was copied from an
      * injected pod, or if the webhook is reinvoked.
      */
-    static OptionalInt in(PodSpec pod) {
+    static OptionalInt indexIn(PodSpec pod) {
         List<Container> containers = pod.getInitContainers();
         return IntStream.range(0, containers.size())
-                .filter(i -> isOurs(containers.get(i)))
+                .filter(i -> isWaitContainer(containers.get(i)))
                 .findFirst();
     }
 
@@ -68,28 +68,28 @@ final class WaitContainer {
      * Returns the sidecar with a variable that holds the {@code holdfast.dev/may-start} value that the kubelet saw when
      * it started the sidecar.
      */
-    static Container tell(Container sidecar) {
-        return new ContainerBuilder(sidecar).addToEnv(variable()).build();
+    static Container withMayStartVariable(Container sidecar) {
+        return new ContainerBuilder(sidecar).addToEnv(mayStartVariable()).build();
     }
 
     /**
      * Returns a patch operation that inserts the wait container, or replaces the one in a copied pod. Apply it after
      * the sidecar is inserted at index 0.
      */
-    static Addition insertion(PodSpec pod, Container wait) {
-        OptionalInt present = in(pod);
+    static PatchOperation insertOperation(PodSpec pod, Container wait) {
+        OptionalInt present = indexIn(pod);
         return present.isPresent()
-                ? new Addition("replace", "/spec/initContainers/" + (present.getAsInt() + 1), wait)
-                : new Addition("/spec/initContainers/1", wait);
+                ? new PatchOperation("replace", "/spec/initContainers/" + (present.getAsInt() + 1), wait)
+                : new PatchOperation("/spec/initContainers/1", wait);
     }
 
     /**
      * Builds the volume that gates container creation. It is empty, because the application can choose which subpath is
      * mounted.
      */
-    static Volume volume() {
+    static Volume startGateVolume() {
         return new VolumeBuilder()
-                .withName(VOLUME)
+                .withName(START_GATE_VOLUME)
                 .withNewDownwardAPI()
                 .endDownwardAPI()
                 .build();
@@ -97,29 +97,29 @@ final class WaitContainer {
 
     /**
      * Returns a patch that adds the {@code holdfast.dev/may-start} annotation and the missing mounts. Apply it after
-     * the patch of {@link Environments}, which ensures that each container has an {@code env} list.
+     * the patch of {@link EnvVarInjector}, which ensures that each container has an {@code env} list.
      */
-    static List<Addition> additions(Pod pod) {
-        List<Addition> patch = new ArrayList<>();
+    static List<PatchOperation> startGatePatch(Pod pod) {
+        List<PatchOperation> patch = new ArrayList<>();
         if (!"true".equals(pod.getMetadata().getAnnotations().get(PodContract.MAY_START_ANNOTATION))) {
-            patch.add(Addition.ofAnnotation(PodContract.MAY_START_ANNOTATION, "true"));
+            patch.add(PatchOperation.ofAnnotation(PodContract.MAY_START_ANNOTATION, "true"));
         }
         List<Container> containers = pod.getSpec().getContainers();
         for (int i = 0; i < containers.size(); i++) {
             List<VolumeMount> mounts = containers.get(i).getVolumeMounts();
-            if (mounts.stream().noneMatch(mount -> VOLUME.equals(mount.getName()))) {
+            if (mounts.stream().noneMatch(mount -> START_GATE_VOLUME.equals(mount.getName()))) {
                 String path = "/spec/containers/" + i;
-                patch.add(new Addition(path + "/env/0", variable()));
+                patch.add(new PatchOperation(path + "/env/0", mayStartVariable()));
                 patch.add(
                         mounts.isEmpty()
-                                ? new Addition(path + "/volumeMounts", List.of(mount()))
-                                : new Addition(path + "/volumeMounts/0", mount()));
+                                ? new PatchOperation(path + "/volumeMounts", List.of(startGateMount()))
+                                : new PatchOperation(path + "/volumeMounts/0", startGateMount()));
             }
         }
         return patch;
     }
 
-    private static EnvVar variable() {
+    private static EnvVar mayStartVariable() {
         return new EnvVarBuilder()
                 .withName(SidecarVariables.MAY_START)
                 .withNewValueFrom()
@@ -132,10 +132,10 @@ final class WaitContainer {
      * Builds the mount that gates container creation. It is under {@code /dev}, which is neither part of the image nor
      * read-only.
      */
-    private static VolumeMount mount() {
+    private static VolumeMount startGateMount() {
         return new VolumeMountBuilder()
-                .withName(VOLUME)
-                .withMountPath("/dev/" + VOLUME)
+                .withName(START_GATE_VOLUME)
+                .withMountPath("/dev/" + START_GATE_VOLUME)
                 .withSubPathExpr("$(" + SidecarVariables.MAY_START + ")")
                 .withReadOnly(true)
                 .build();

@@ -36,24 +36,24 @@ public final class WebhookServer implements AutoCloseable {
      * The maximum request body size. It matches the API server's own limit, because a review contains the object of an
      * API request.
      */
-    private static final int BODY_LIMIT = 3 << 20;
+    private static final int MAX_BODY_BYTES = 3 << 20;
 
     /**
      * The limits on connections, buffered bytes and the duration of each phase of a request. An API server opens one
      * connection for each pod that it creates concurrently.
      */
-    static final Limits LIMITS = new Limits(512, 16L << 20, Duration.ofSeconds(5));
+    static final Limits DEFAULT_LIMITS = new Limits(512, 16L << 20, Duration.ofSeconds(5));
 
     /** The size of the TLS session cache. Java's default is 20,480 sessions, which any client could fill. */
-    private static final int MOST_SESSIONS = 256;
+    private static final int MAX_TLS_SESSIONS = 256;
 
-    private static final long PATIENCE_SECONDS = 10;
+    private static final long START_STOP_TIMEOUT_SECONDS = 10;
 
     private final Vertx vertx;
     private final int port;
     private final Limits limits;
-    private final Reviews reviews;
-    private volatile @Nullable SSLContext tls;
+    private final ReviewScheduler reviewScheduler;
+    private volatile @Nullable SSLContext sslContext;
     private volatile @Nullable String listenFailure;
     private @Nullable HttpServer server;
 
@@ -63,14 +63,14 @@ public final class WebhookServer implements AutoCloseable {
      * @param port the port to listen on, or 0 for any free port
      */
     public WebhookServer(Vertx vertx, int port, AdmissionHandler handler) {
-        this(vertx, port, handler, LIMITS);
+        this(vertx, port, handler, DEFAULT_LIMITS);
     }
 
     WebhookServer(Vertx vertx, int port, AdmissionHandler handler, Limits limits) {
         this.vertx = vertx;
         this.port = port;
         this.limits = limits;
-        this.reviews = new Reviews(vertx, handler);
+        this.reviewScheduler = new ReviewScheduler(vertx, handler);
     }
 
     /**
@@ -79,8 +79,8 @@ public final class WebhookServer implements AutoCloseable {
      * @param chain the certificate chain in PEM format
      * @param key the PKCS #8 private key in PEM format
      */
-    public synchronized void present(String chain, String key) {
-        tls = tls(chain, key);
+    public synchronized void setCertificate(String chain, String key) {
+        sslContext = createSslContext(chain, key);
         if (server == null) {
             listen();
         }
@@ -88,7 +88,7 @@ public final class WebhookServer implements AutoCloseable {
 
     private void listen() {
         try {
-            server = await(LimitedHttpServer.withTls(vertx, "webhook", limits, this::engine, this::answer)
+            server = await(LimitedHttpServer.withTls(vertx, "webhook", limits, this::newSslEngine, this::handleRequest)
                     .listen(port));
         } catch (IllegalStateException e) {
             listenFailure = "the webhook cannot listen on port " + port + ": " + e.getCause()
@@ -119,7 +119,7 @@ public final class WebhookServer implements AutoCloseable {
         }
     }
 
-    private SSLContext tls(String chain, String key) {
+    private SSLContext createSslContext(String chain, String key) {
         try {
             KeyManagerFactory keys = new PemKeyCertOptions()
                     .addCertValue(Buffer.buffer(chain))
@@ -128,21 +128,21 @@ public final class WebhookServer implements AutoCloseable {
             SSLContext context = SSLContext.getInstance("TLS");
             // Client certificates are not requested, so there is no need to load Java's trust store.
             context.init(keys.getKeyManagers(), new TrustManager[0], null);
-            context.getServerSessionContext().setSessionCacheSize(MOST_SESSIONS);
+            context.getServerSessionContext().setSessionCacheSize(MAX_TLS_SESSIONS);
             return context;
         } catch (Exception e) {
             throw new IllegalStateException("the webhook's server failed: " + e.getMessage(), e);
         }
     }
 
-    private SSLEngine engine() {
-        SSLEngine engine = Objects.requireNonNull(tls).createSSLEngine();
+    private SSLEngine newSslEngine() {
+        SSLEngine engine = Objects.requireNonNull(sslContext).createSSLEngine();
         engine.setUseClientMode(false);
         engine.setEnabledProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
         return engine;
     }
 
-    private void answer(Exchange exchange) {
+    private void handleRequest(Exchange exchange) {
         HttpServerRequest request = exchange.request();
         if (!PATH.equals(request.path())) {
             exchange.reject(404, "there is nothing here; POST to " + PATH);
@@ -152,7 +152,7 @@ public final class WebhookServer implements AutoCloseable {
         } else if (!isJson(request)) {
             exchange.reject(415, "send application/json");
         } else {
-            exchange.readBody(BODY_LIMIT, () -> reviews.add(exchange));
+            exchange.readBody(MAX_BODY_BYTES, () -> reviewScheduler.submit(exchange));
         }
     }
 
@@ -163,7 +163,7 @@ public final class WebhookServer implements AutoCloseable {
 
     private static <T> T await(Future<T> future) {
         try {
-            return future.toCompletionStage().toCompletableFuture().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            return future.toCompletionStage().toCompletableFuture().get(START_STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new IllegalStateException("the webhook's server failed: " + e.getMessage(), e);
         } catch (InterruptedException e) {

@@ -17,7 +17,7 @@ class ApplicationStartTest {
     private static final EnvVar ALWAYS = new EnvVar("HOLDFAST_START", "Always", null);
 
     private static Container sidecar(@Nullable String annotations) {
-        return SidecarContainer.in(
+        return SidecarContainer.findIn(
                         TestPod.of(annotations, "", "").injected().model().getSpec())
                 .orElseThrow();
     }

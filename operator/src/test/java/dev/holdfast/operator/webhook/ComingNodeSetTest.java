@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
@@ -36,7 +36,7 @@ class ComingNodeSetTest {
                 DistributedLock.class);
         RedisNodeSet set = Serialization.unmarshal("metadata: {name: own}\nspec: {}", RedisNodeSet.class);
         AtomicInteger looks = new AtomicInteger();
-        Lookup lookup = new Lookup() {
+        ClusterLookup lookup = new ClusterLookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
                 if (kind == DistributedLock.class) {
@@ -48,9 +48,9 @@ class ComingNodeSetTest {
             }
         };
 
-        Injection injection =
+        InjectionDecision injectionDecision =
                 new PodInjector(Scenario.SETTINGS, lookup).decide(Serialization.unmarshal(POD, Pod.class), "team");
 
-        assertThat(injection.decision()).isEqualTo(decision);
+        assertThat(injectionDecision.decisionName()).isEqualTo(decision);
     }
 }

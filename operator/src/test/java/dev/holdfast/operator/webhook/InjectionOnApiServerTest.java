@@ -63,7 +63,7 @@ class InjectionOnApiServerTest {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpu.ALWAYS,
+            InjectionSettings.AutoCpuMode.ALWAYS,
             true,
             List.of("platform"));
 
@@ -82,7 +82,7 @@ class InjectionOnApiServerTest {
         this.operator = apiServer.operatorClient();
         this.handler = new AdmissionHandler(
                 SETTINGS,
-                new ApiLookup(operator, (_, _) -> false, () -> false, () -> false),
+                new ApiServerLookup(operator, (_, _) -> false, () -> false, () -> false),
                 (decision, reason) -> counted.add(decision + ' ' + reason));
         this.server = new WebhookServer(vertx, 0, handler);
         this.certificates = certificates();
@@ -379,7 +379,7 @@ class InjectionOnApiServerTest {
                 new SelfManagedCertificate.WebhookNames(OPERATOR_NAMESPACE, SERVICE, CONFIGURATION),
                 InstantSource.system(),
                 certificate -> {
-                    server.present(certificate.chain(), certificate.key());
+                    server.setCertificate(certificate.chain(), certificate.key());
                     firstCertificate.complete(certificate);
                 });
     }

@@ -2,9 +2,9 @@ package dev.holdfast.operator.webhook;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.webhook.Injection.Deny;
-import dev.holdfast.operator.webhook.Injection.Inject;
-import dev.holdfast.operator.webhook.Injection.Skip;
+import dev.holdfast.operator.webhook.InjectionDecision.Deny;
+import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.Skip;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ class InjectionReferenceTest {
 
     @Test
     void theReferenceListsEveryDecisionAndReason() throws IOException {
-        Stream<Injection> decisions = Stream.of(
+        Stream<InjectionDecision> decisions = Stream.of(
                         Stream.of(new Inject(List.of(), List.of())),
                         Stream.of(Skip.Reason.values()).map(Skip::new),
                         Stream.of(Deny.Reason.values()).map(reason -> new Deny(reason, "")))
@@ -29,7 +29,7 @@ class InjectionReferenceTest {
 
         assertThat(ROW.matcher(Files.readString(REFERENCE)).results().map(row -> row.group(1) + ' ' + row.group(2)))
                 .containsExactlyInAnyOrderElementsOf(decisions
-                        .map(injection -> injection.decision() + ' ' + injection.reasonName())
+                        .map(injectionDecision -> injectionDecision.decisionName() + ' ' + injectionDecision.reasonName())
                         .toList());
     }
 }

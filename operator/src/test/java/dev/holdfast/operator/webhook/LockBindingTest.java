@@ -3,7 +3,7 @@ package dev.holdfast.operator.webhook;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.io.IOException;
@@ -35,7 +35,7 @@ class LockBindingTest {
                 Set.of(),
                 hasClusterRedis,
                 true,
-                InjectionSettings.AutoCpu.NEVER,
+                InjectionSettings.AutoCpuMode.NEVER,
                 true,
                 List.of());
 
@@ -55,14 +55,14 @@ class LockBindingTest {
                         .toList());
     }
 
-    private static final class WithOldPods implements Lookup {
+    private static final class WithOldPods implements ClusterLookup {
         @Override
         public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
             return Optional.empty();
         }
 
         @Override
-        public boolean hasPodsOnClusterRedis(String namespace, String lock) {
+        public boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
             return true;
         }
     }

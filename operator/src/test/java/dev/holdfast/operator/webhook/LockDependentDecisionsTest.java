@@ -26,7 +26,7 @@ class LockDependentDecisionsTest {
     """)
     void podOfASharedLockDoesNotStartWithASecretFromABackup(
             String secret, String owners, String status, String reason) {
-        Injection injection = decide(
+        InjectionDecision injectionDecision = decide(
                 "",
                 lock("nodeSet: eu"),
                 Serialization.unmarshal(
@@ -36,7 +36,7 @@ class LockDependentDecisionsTest {
                 Serialization.unmarshal(
                         "metadata: {name: %s, ownerReferences: %s}".formatted(secret, owners), Secret.class));
 
-        assertThat(injection.reasonName()).isEqualTo(reason);
+        assertThat(injectionDecision.reasonName()).isEqualTo(reason);
     }
 
     @ParameterizedTest
@@ -58,7 +58,7 @@ class LockDependentDecisionsTest {
     @ParameterizedTest
     @CsvSource({"64, 50m, 1", "64, 1, 0", "8, 50m, 0"})
     void cpuLimitThatIsTooLowForTheShardsGetsAWarning(int shards, String limit, int warnings) {
-        var injection = (Injection.Inject)
+        var injection = (InjectionDecision.Inject)
                 decide("holdfast.dev/sidecar-cpu-limit: '" + limit + "'", lock("mode: Shards, shards: " + shards));
 
         assertThat(injection.warnings()).hasSize(warnings).allMatch(text -> text.contains("CPU limit of 50m"));
@@ -68,7 +68,7 @@ class LockDependentDecisionsTest {
         return Serialization.unmarshal("metadata: {name: pay, uid: now}\nspec: {" + spec + "}", DistributedLock.class);
     }
 
-    private static Injection decide(String annotation, HasMetadata... found) {
+    private static InjectionDecision decide(String annotation, HasMetadata... found) {
         Pod pod = Serialization.unmarshal("""
     metadata: {labels: {holdfast.dev/inject: "true"}, annotations: {holdfast.dev/locks: pay, %s}}
     spec: {containers: [{name: app, image: app}]}

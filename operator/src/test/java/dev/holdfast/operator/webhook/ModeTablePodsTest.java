@@ -26,7 +26,7 @@ class ModeTablePodsTest {
     @ParameterizedTest
     @MethodSource("whenHeld")
     void whenHeldDelaysTheContainersOrIsRejectedWithAdvice(Cell cell) {
-        Injection decision = decide(cell.column().spec(), WHEN_HELD);
+        InjectionDecision decision = decide(cell.column().spec(), WHEN_HELD);
 
         if (cell.works()) {
             assertThat(patch(decision)).contains("holdfast-wait");
@@ -34,7 +34,7 @@ class ModeTablePodsTest {
         } else {
             assertThat(decision)
                     .isInstanceOfSatisfying(
-                            Injection.Deny.class,
+                            InjectionDecision.Deny.class,
                             denial -> assertThat(denial.message()).matches(cell::isAdvisedBy, "has the advice"));
         }
     }
@@ -48,7 +48,7 @@ class ModeTablePodsTest {
         assertThat(patch(decide(cell.column().spec(), ""))).doesNotContain(effect);
     }
 
-    private static Injection decide(String spec, String annotation) {
+    private static InjectionDecision decide(String spec, String annotation) {
         YamlLockLookup locks = YamlLockLookup.parse("""
                 kind: DistributedLock
                 metadata: {name: payments}
@@ -62,8 +62,8 @@ class ModeTablePodsTest {
         return new PodInjector(Scenario.SETTINGS, locks).decide(pod, Scenario.NAMESPACE);
     }
 
-    private static String patch(Injection decision) {
-        assertThat(decision).isInstanceOf(Injection.Inject.class);
+    private static String patch(InjectionDecision decision) {
+        assertThat(decision).isInstanceOf(InjectionDecision.Inject.class);
         return decision.toString();
     }
 }

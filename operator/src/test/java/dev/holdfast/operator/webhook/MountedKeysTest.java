@@ -50,7 +50,7 @@ class MountedKeysTest {
                 directory,
                 IssuedCertificates.HOST,
                 InstantSource.system(),
-                served -> server.present(served.chain(), served.key()))) {
+                served -> server.setCertificate(served.chain(), served.key()))) {
             certificate.start();
             await().until(() -> certificate.notReadyReason().isEmpty());
 

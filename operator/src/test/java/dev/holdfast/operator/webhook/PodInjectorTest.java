@@ -6,10 +6,10 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.Released;
-import dev.holdfast.operator.webhook.Injection.Deny;
-import dev.holdfast.operator.webhook.Injection.Inject;
-import dev.holdfast.operator.webhook.Injection.Skip;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
+import dev.holdfast.operator.webhook.InjectionDecision.Deny;
+import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.Skip;
+import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -82,7 +82,7 @@ class PodInjectorTest {
         assertThat(decideAboutPodsOf(version)).containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
 
         Pod copy = version.list(Pod.class).getFirst();
-        assertThat(SidecarContainer.in(copy.getSpec()).flatMap(SidecarVolumes::stateOf))
+        assertThat(SidecarContainer.findIn(copy.getSpec()).flatMap(SidecarVolumes::legacyStateVolume))
                 .hasValueSatisfying(
                         volume -> assertThat(copy.getSpec().getVolumes()).contains(volume));
     }
@@ -104,12 +104,12 @@ class PodInjectorTest {
         assertThat(decideAboutPodsOf(Released.version("8c2a253")))
                 .isNotEmpty()
                 .allSatisfy(decision -> assertThat(decision)
-                        .isInstanceOf(Injection.Deny.class)
+                        .isInstanceOf(InjectionDecision.Deny.class)
                         .asString()
                         .contains("older version; remove the init container"));
     }
 
-    private static List<Injection> decideAboutPodsOf(Released version) {
+    private static List<InjectionDecision> decideAboutPodsOf(Released version) {
         List<HasMetadata> resources = new ArrayList<>(version.list(DistributedLock.class));
         resources.addAll(version.list(RedisNodeSet.class));
         PodInjector injector = new PodInjector(settings(Set.of()), new YamlLockLookup(resources));
@@ -146,7 +146,7 @@ class PodInjectorTest {
     void withoutTheClustersRedisALockMustNameANodeSet() {
         YamlLockLookup locks = YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
         InjectionSettings without = new InjectionSettings(
-                "sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER, true, List.of());
+                "sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpuMode.NEVER, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -169,7 +169,7 @@ class PodInjectorTest {
                         Set.of(),
                         true,
                         true,
-                        AutoCpu.NEVER,
+                        AutoCpuMode.NEVER,
                         true,
                         List.of()),
                 Start.Always,
@@ -186,7 +186,7 @@ class PodInjectorTest {
     @Test
     void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
         InjectionSettings without = new InjectionSettings(
-                "sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER, true, List.of());
+                "sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpuMode.NEVER, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
@@ -200,17 +200,17 @@ class PodInjectorTest {
 
     @ParameterizedTest
     @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
-    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpu autoCpu, boolean isUpgraded, String request) {
+    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpuMode autoCpuMode, boolean isUpgraded, String request) {
         var settings = new InjectionSettings(
-                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu, true, List.of());
-        var lookup = new AdmissionHandler.Lookup() {
+                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpuMode, true, List.of());
+        var lookup = new AdmissionHandler.ClusterLookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
                 return LOCKS.find(kind, namespace, name);
             }
 
             @Override
-            public boolean isUpgraded() {
+            public boolean isUpgradedInstallation() {
                 return isUpgraded;
             }
         };
@@ -225,7 +225,7 @@ class PodInjectorTest {
     @ParameterizedTest
     @CsvSource({"9, elections", "10, many-elections"})
     void eachProfileExistsInTheImage(int elections, String profile) {
-        var sidecar = SidecarContainer.forElections(new Container(), elections);
+        var sidecar = SidecarContainer.withElectionJvmProfile(new Container(), elections);
 
         assertThat(sidecar.getWorkingDir()).isEqualTo("/app/profiles/" + profile);
         assertThat(Path.of("../sidecar/src/image/profiles", profile, "profile.args"))
@@ -253,6 +253,6 @@ class PodInjectorTest {
 
     private static InjectionSettings settings(Set<String> namespaces) {
         return new InjectionSettings(
-                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER, true, List.of());
+                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpuMode.NEVER, true, List.of());
     }
 }

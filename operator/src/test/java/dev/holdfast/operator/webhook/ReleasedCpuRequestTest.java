@@ -13,9 +13,9 @@ class ReleasedCpuRequestTest {
     @Test
     void requestThatAReleasedWebhookChoseIsStillAutomatic() {
         Pod pod = Released.version("bfff8980").object(Pod.class, "holder");
-        Container sidecar = SidecarContainer.in(pod.getSpec()).orElseThrow();
+        Container sidecar = SidecarContainer.findIn(pod.getSpec()).orElseThrow();
 
-        assertThat(AutoCpuRequest.followPod(pod, sidecar, 50))
+        assertThat(AutoCpuRequest.raiseExistingRequest(pod, sidecar, 50))
                 .anyMatch(change -> change.path().endsWith("/requests/cpu")
                         && change.value().equals("50m"));
     }

@@ -106,7 +106,7 @@ class ScenariosTest {
     void onOpenShiftNoAddedContainerNamesASeccompProfile() {
         // Given
         Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("start-when-held"));
-        var openShift = new AdmissionHandler.Lookup() {
+        var openShift = new AdmissionHandler.ClusterLookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
                 return scenario.locks().find(kind, namespace, name);

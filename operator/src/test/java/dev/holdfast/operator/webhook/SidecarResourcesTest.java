@@ -54,7 +54,7 @@ class SidecarResourcesTest {
             @memory-request: 64Mi      | maxLimitRequestRatio: {memory: 2}                    | 10m - 64Mi 128Mi
             """)
     void theSidecarGetsWhatThePodAsksForAndTheNamespaceAllows(
-            @Nullable String annotations, @Nullable String range, String result) throws Refusal {
+            @Nullable String annotations, @Nullable String range, String result) throws PodRejectedException {
         assertThat(chosen(TestPod.of(annotations, "", ""), OF_CHART, range)).isEqualTo(result);
     }
 
@@ -81,7 +81,7 @@ class SidecarResourcesTest {
             """)
     void whatCannotWorkIsRefusedInWords(@Nullable String annotations, @Nullable String range, String reason) {
         assertThatThrownBy(() -> chosen(TestPod.of(annotations, "", ""), OF_CHART, range))
-                .isInstanceOf(Refusal.class)
+                .isInstanceOf(PodRejectedException.class)
                 .hasMessageContaining(reason);
     }
 
@@ -94,7 +94,7 @@ class SidecarResourcesTest {
             resources: {requests: {cpu: 1}}, initContainers: [{resources: {limits: {cpu: 995m}}}] | 5m - 96Mi 160Mi
             resources: {requests: {cpu: 1}}, initContainers: [{restartPolicy: Always, resources: {requests: {cpu: 797m}}}] | 3m - 96Mi 160Mi
             """)
-    void theSidecarFitsIntoTheResourcesOfTheWholePod(String spec, String result) throws Refusal {
+    void theSidecarFitsIntoTheResourcesOfTheWholePod(String spec, String result) throws PodRejectedException {
         TestPod pod = TestPod.of("", "resources: {requests: {cpu: 200m, memory: 50Mi}}", spec);
 
         assertThat(chosen(pod, OF_CHART, null)).isEqualTo(result);
@@ -125,10 +125,10 @@ class SidecarResourcesTest {
             int ofLocks,
             @Nullable String range,
             String cpu)
-            throws Refusal {
+            throws PodRejectedException {
         TestPod pod = TestPod.of(annotations, "resources: {" + Objects.toString(resources, "") + "}", spec);
 
-        ResourceRequirements configured = AutoCpuRequest.raise(pod.model().getSpec(), ofLocks, OF_CHART);
+        ResourceRequirements configured = AutoCpuRequest.withAutoRequest(pod.model().getSpec(), ofLocks, OF_CHART);
 
         assertThat(chosen(pod, configured, range)).isEqualTo(cpu + " 96Mi 160Mi");
     }
@@ -151,7 +151,7 @@ class SidecarResourcesTest {
             """)
     void podIsWarnedIfItLeavesNoRoomOrLosesItsClass(
             @Nullable String annotations, String resources, @Nullable String spec, @Nullable String warning)
-            throws Refusal {
+            throws PodRejectedException {
         Pod pod =
                 TestPod.of(annotations, "resources: {" + resources + "}", spec).model();
 
@@ -166,11 +166,11 @@ class SidecarResourcesTest {
     @ParameterizedTest
     @CsvSource({"1, 1, 1", "17, 1, 17", "2, 2, 22", "50, 50, 70"})
     void severalElectionsNeedMoreThanTheirSum(int locksAndShards, int leaderLocks, int millicores) {
-        assertThat(AutoCpuRequest.ofLocks(locksAndShards, leaderLocks)).isEqualTo(millicores);
+        assertThat(AutoCpuRequest.millicoresForLocks(locksAndShards, leaderLocks)).isEqualTo(millicores);
     }
 
     @Test
-    void warningNamesWhatALimitRangeDemands() throws Refusal {
+    void warningNamesWhatALimitRangeDemands() throws PodRejectedException {
         Pod pod = TestPod.of("", "resources: {requests: {cpu: 100m}}", "resources: {requests: {cpu: 150m}}")
                 .model();
         List<LimitRange> ranges = List.of(range("min: {cpu: 100m}"));
@@ -193,7 +193,7 @@ class SidecarResourcesTest {
     }
 
     @Test
-    void withoutValuesOfTheChartKubernetesChooses() throws Refusal {
+    void withoutValuesOfTheChartKubernetesChooses() throws PodRejectedException {
         ResourceRequirements none = new ResourceRequirements();
 
         assertThat(chosen(TestPod.of("", "", ""), none, "default: {cpu: 500m}")).isEqualTo("- - - -");
@@ -202,7 +202,7 @@ class SidecarResourcesTest {
     }
 
     @Test
-    void severalLimitRangesAreAllMet() throws Refusal {
+    void severalLimitRangesAreAllMet() throws PodRejectedException {
         List<LimitRange> ranges =
                 List.of(range("min: {cpu: 50m}, max: {cpu: 4}"), range("min: {cpu: 80m}, max: {cpu: 1}"));
 
@@ -239,7 +239,7 @@ class SidecarResourcesTest {
                     .mapToObj(at -> letters.substring(at, at + 1))
                     .collect(Collectors.joining());
 
-            assertThat(ComputeResource.CPU.parse(text).orElse(0L)).as(text).isBetween(0L, ComputeResource.ENDLESS);
+            assertThat(ComputeResource.CPU.parse(text).orElse(0L)).as(text).isBetween(0L, ComputeResource.UNLIMITED);
         }
     }
 
@@ -252,7 +252,7 @@ class SidecarResourcesTest {
                 """.formatted(item), LimitRange.class);
     }
 
-    private static String chosen(TestPod pod, ResourceRequirements configured, @Nullable String range) throws Refusal {
+    private static String chosen(TestPod pod, ResourceRequirements configured, @Nullable String range) throws PodRejectedException {
         return text(SidecarResources.of(pod.model(), configured, range == null ? List.of() : List.of(range(range))));
     }
 

@@ -100,7 +100,7 @@ class WaitContainerTest {
                 Serialization.unmarshal("metadata: {name: usual}\nspec: {limits: [" + range + "]}", LimitRange.class);
         limits.getSpec().getLimits().getFirst().setType("Container");
 
-        ResourceRequirements chosen = SidecarResources.forWait(
+        ResourceRequirements chosen = SidecarResources.forWaitContainer(
                 Serialization.unmarshal("containers: [{resources: " + application + "}]", PodSpec.class),
                 Serialization.unmarshal(
                         "requests: {memory: " + sidecar + "}\nlimits: {memory: 160Mi}", ResourceRequirements.class),

@@ -12,7 +12,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.http.LimitedHttpServer.Limits;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
 import java.io.IOException;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class WebhookLimitsTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
     private static final Duration NEVER = Duration.ofMinutes(10);
-    private static final long BYTES = WebhookServer.LIMITS.maxBufferedBytes();
+    private static final long BYTES = WebhookServer.DEFAULT_LIMITS.maxBufferedBytes();
     private static final String OK = "HTTP/1.1 200";
     private static final String GET = "GET /mutate HTTP/1.1\r\nHost: webhook\r\n\r\n";
 
@@ -57,7 +57,7 @@ class WebhookLimitsTest {
         AdmissionHandler handler = new AdmissionHandler(Scenario.SETTINGS, new HeldLookups(), (_, _) -> {}, NEVER);
         server = new WebhookServer(vertx, 0, handler, new Limits(connections, bytes, patience));
         ChainAndKey certificate = certificates.first();
-        server.present(certificate.chain(), certificate.key());
+        server.setCertificate(certificate.chain(), certificate.key());
         apiServer = new SlowCallers(server.port(), certificates.authority(), "127.0.0.1");
         pod = new SlowCallers(server.port(), certificates.authority(), "127.0.0.2");
     }
@@ -278,8 +278,8 @@ class WebhookLimitsTest {
         return " ".repeat(250_000) + review;
     }
 
-    private final class HeldLookups implements Lookup {
-        private final Lookup others = PLAIN.locks();
+    private final class HeldLookups implements ClusterLookup {
+        private final ClusterLookup others = PLAIN.locks();
 
         @Override
         public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {

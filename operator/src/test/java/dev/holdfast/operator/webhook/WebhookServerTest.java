@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
 import java.net.Socket;
@@ -38,7 +38,7 @@ class WebhookServerTest {
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
     private final CountDownLatch slow = new CountDownLatch(1);
-    private final Lookup lookup = new SlowOrBroken(PLAIN.locks(), slow);
+    private final ClusterLookup lookup = new SlowOrBroken(PLAIN.locks(), slow);
     private WebhookServer server =
             new WebhookServer(vertx, 0, new AdmissionHandler(Scenario.SETTINGS, lookup, this::count));
 
@@ -323,7 +323,7 @@ class WebhookServerTest {
     }
 
     private void present(ChainAndKey certificate) {
-        server.present(certificate.chain(), certificate.key());
+        server.setCertificate(certificate.chain(), certificate.key());
     }
 
     private HttpsClient client() {
@@ -335,7 +335,7 @@ class WebhookServerTest {
     }
 
     /** The search for lock {@code slow} takes too long, and that for {@code broken} fails. */
-    private record SlowOrBroken(Lookup lookup, CountDownLatch released) implements Lookup {
+    private record SlowOrBroken(ClusterLookup lookup, CountDownLatch released) implements ClusterLookup {
 
         @Override
         public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {

@@ -4,7 +4,7 @@ import static dev.holdfast.operator.api.Json.object;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.operator.api.Json;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
 import io.fabric8.kubernetes.client.utils.Serialization;
@@ -85,11 +85,11 @@ final class FakeAutoscaler {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        List<Addition> patch = new ArrayList<>();
+        List<PatchOperation> patch = new ArrayList<>();
         for (String list : List.of("containers", "initContainers")) {
             JsonNode amount = request.at("/object/metadata/annotations/" + list);
             if (amount.isTextual()) {
-                patch.add(new Addition("/spec/" + list + "/0/resources/requests/cpu", amount.asText()));
+                patch.add(new PatchOperation("/spec/" + list + "/0/resources/requests/cpu", amount.asText()));
             }
         }
         var response = object("uid", request.path("uid").asText(), "allowed", true, "patchType", "JSONPatch");

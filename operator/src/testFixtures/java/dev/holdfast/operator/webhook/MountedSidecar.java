@@ -3,7 +3,7 @@ package dev.holdfast.operator.webhook;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +19,7 @@ record MountedSidecar(Map<String, String> environment) {
 
     private static final String MOUNT_PATH = "/etc/holdfast";
 
-    static MountedSidecar of(JsonNode pod, Lookup locks, Path folder) throws IOException {
+    static MountedSidecar of(JsonNode pod, ClusterLookup locks, Path folder) throws IOException {
         JsonNode container = named(pod.path("spec").path("initContainers"), "holdfast");
         JsonNode mount = named(container.path("volumeMounts"), "holdfast");
         if (!MOUNT_PATH.equals(mount.path("mountPath").asText())) {
@@ -65,7 +65,7 @@ record MountedSidecar(Map<String, String> environment) {
         return new MountedSidecar(Map.copyOf(environment));
     }
 
-    private static void write(JsonNode source, Lookup locks, Path folder) throws IOException {
+    private static void write(JsonNode source, ClusterLookup locks, Path folder) throws IOException {
         for (JsonNode item : source.path("configMap").path("items")) {
             if (!source.path("configMap").path("name").asText().equals("kube-root-ca.crt")) {
                 throw new IllegalStateException("sidecars must not trust what accounts with fewer rights can write");
@@ -96,7 +96,7 @@ record MountedSidecar(Map<String, String> environment) {
     }
 
     /** Like the operator's file, but with names that do not come from the code under test. */
-    private static String lock(String name, String key, Lookup locks) {
+    private static String lock(String name, String key, ClusterLookup locks) {
         String lock = key.replaceAll("\\.json$", "");
         if (!name.equals("holdfast-" + lock + "-lock")) {
             throw new IllegalStateException("Secret " + name + " has no key " + key);

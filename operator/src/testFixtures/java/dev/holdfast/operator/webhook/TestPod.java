@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.operator.trimming.ProxyVariableSource;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
@@ -80,7 +80,7 @@ record TestPod(JsonNode json) {
                 .body());
     }
 
-    private static final class FixedLookup implements Lookup {
+    private static final class FixedLookup implements ClusterLookup {
         @Override
         public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
             return LOCKS.find(kind, namespace, name);

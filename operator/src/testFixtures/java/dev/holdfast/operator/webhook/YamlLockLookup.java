@@ -2,7 +2,7 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
+import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** A lookup for webhook tests that serves the resources of a YAML file, in every namespace. */
-record YamlLockLookup(List<HasMetadata> resources) implements Lookup {
+record YamlLockLookup(List<HasMetadata> resources) implements ClusterLookup {
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 
     static YamlLockLookup parse(String yaml) {

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
@@ -14,58 +14,58 @@ import java.util.Optional;
  * calls the webhook. Such a defaulted request is raised for the sidecar, up to the pod's limit. A request that the user
  * has set is never changed.
  */
-record PodBudget(PodSpec pod, ComputeResource resource) {
+record PodLevelResources(PodSpec pod, ComputeResource resource) {
 
-    static boolean runsAlways(Container init) {
+    static boolean isNativeSidecar(Container init) {
         return "Always".equals(init.getRestartPolicy());
     }
 
     /** Returns how much more the pod's sidecars may request without exceeding the pod-level resources. */
-    long room() {
-        Optional<Long> most =
-                isDefaulted() ? resource.limitIn(pod.getResources()) : resource.requestIn(pod.getResources());
-        return most.map(amount -> Math.max(0, amount - ofContainers())).orElse(ComputeResource.ENDLESS);
+    long headroom() {
+        Optional<Long> ceiling =
+                isRequestDefaulted() ? resource.limitIn(pod.getResources()) : resource.requestIn(pod.getResources());
+        return ceiling.map(amount -> Math.max(0, amount - effectiveContainerRequest())).orElse(ComputeResource.UNLIMITED);
     }
 
     /**
      * Returns a patch that raises the pod-level request, if the API server defaulted it.
      *
-     * @param ofSidecar the amount by which the sidecar's request increases
-     * @param ofWait the request of a new init container that runs alongside the sidecar
+     * @param sidecarIncrease the amount by which the sidecar's request increases
+     * @param waitContainerRequest the request of a new init container that runs alongside the sidecar
      */
-    Optional<Addition> growth(long ofSidecar, long ofWait) {
-        long present = ofContainers();
-        long more = Math.min(room(), ofSidecar + Math.max(0, ofWait - present));
-        return isDefaulted() && more > 0
-                ? Optional.of(new Addition("/spec/resources/requests/" + resource.key, resource.format(present + more)))
+    Optional<PatchOperation> requestIncreasePatch(long sidecarIncrease, long waitContainerRequest) {
+        long present = effectiveContainerRequest();
+        long more = Math.min(headroom(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
+        return isRequestDefaulted() && more > 0
+                ? Optional.of(new PatchOperation("/spec/resources/requests/" + resource.resourceName, resource.format(present + more)))
                 : Optional.empty();
     }
 
     /** Whether the user has set a pod-level request, as opposed to one that is derived from the containers. */
-    boolean isFixed() {
-        return resource.requestIn(pod.getResources()).isPresent() && !isDefaulted();
+    boolean hasExplicitRequest() {
+        return resource.requestIn(pod.getResources()).isPresent() && !isRequestDefaulted();
     }
 
     /**
      * Whether the pod-level request appears to be defaulted by the API server. A user-written request that equals the
      * containers' sum is indistinguishable, and needs the same increase.
      */
-    private boolean isDefaulted() {
+    private boolean isRequestDefaulted() {
         ResourceRequirements whole = pod.getResources();
         return whole != null
                 && !whole.getLimits().isEmpty()
-                && resource.in(whole.getRequests()).equals(Optional.of(ofContainers()));
+                && resource.amountIn(whole.getRequests()).equals(Optional.of(effectiveContainerRequest()));
     }
 
     /**
      * Returns the containers' effective request as Kubernetes computes it. A regular init container counts together
      * with the native sidecars that precede it.
      */
-    private long ofContainers() {
+    private long effectiveContainerRequest() {
         long sidecars = 0;
         long duringInit = 0;
         for (Container init : pod.getInitContainers()) {
-            if (runsAlways(init)) {
+            if (isNativeSidecar(init)) {
                 sidecars += requestOf(init);
             } else {
                 duringInit = Math.max(duringInit, sidecars + requestOf(init));

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class IstioTest {
+class IstioCompatibilityTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve("deployment-pod"));
     private static final Scenario STOP = new Scenario(Scenario.FOLDERS.resolve("stop-on-loss"));
 

@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.Locale;
 
 /** The webhook's decision on a pod: inject the sidecar, skip the pod, or deny it. */
-sealed interface Injection {
+sealed interface InjectionDecision {
 
     /** Admit the pod with this JSON patch, and return the warnings to its creator. */
-    record Inject(List<Addition> patch, List<String> warnings) implements Injection {
+    record Inject(List<PatchOperation> patch, List<String> warnings) implements InjectionDecision {
         public Inject {
             patch = List.copyOf(patch);
             warnings = List.copyOf(warnings);
@@ -15,7 +15,7 @@ sealed interface Injection {
     }
 
     /** Admit the pod unchanged. */
-    record Skip(Skip.Reason reason) implements Injection {
+    record Skip(Skip.Reason reason) implements InjectionDecision {
         enum Reason {
             NOT_A_NEW_POD,
             NOT_OPTED_IN,
@@ -26,7 +26,7 @@ sealed interface Injection {
     }
 
     /** Reject the pod. The message tells its creator how to fix the problem. */
-    record Deny(Deny.Reason reason, String message) implements Injection {
+    record Deny(Deny.Reason reason, String message) implements InjectionDecision {
         enum Reason {
             NO_LOCKS,
             BAD_LOCK_NAME,
@@ -50,7 +50,7 @@ sealed interface Injection {
     }
 
     /** The name of the decision in metrics, logs and audit annotations. */
-    default String decision() {
+    default String decisionName() {
         return switch (this) {
             case Inject _ -> "inject";
             case Skip _ -> "skip";
@@ -62,29 +62,29 @@ sealed interface Injection {
     default String reasonName() {
         return switch (this) {
             case Inject _ -> "opted-in";
-            case Skip skip -> kebab(skip.reason());
-            case Deny deny -> kebab(deny.reason());
+            case Skip skip -> toKebabCase(skip.reason());
+            case Deny deny -> toKebabCase(deny.reason());
         };
     }
 
-    private static String kebab(Enum<?> reason) {
+    private static String toKebabCase(Enum<?> reason) {
         return reason.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     /**
      * One operation of a JSON patch (RFC 6902). The webhook never removes anything from a pod. It replaces only values
-     * that it would write itself, and the pod-level requests (see {@link PodBudget}).
+     * that it would write itself, and the pod-level requests (see {@link PodLevelResources}).
      *
      * @param value a Kubernetes object, a list of objects, or a string
      */
-    record Addition(String op, String path, Object value) {
-        Addition(String path, Object value) {
+    record PatchOperation(String op, String path, Object value) {
+        PatchOperation(String path, Object value) {
             this("add", path, value);
         }
 
         /** Creates an operation that sets an annotation. The pod must already have an annotations map. */
-        static Addition ofAnnotation(String name, String value) {
-            return new Addition("/metadata/annotations/" + name.replace("/", "~1"), value);
+        static PatchOperation ofAnnotation(String name, String value) {
+            return new PatchOperation("/metadata/annotations/" + name.replace("/", "~1"), value);
         }
     }
 }

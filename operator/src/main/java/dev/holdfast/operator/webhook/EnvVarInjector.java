@@ -1,7 +1,7 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -15,49 +15,49 @@ import java.util.regex.Pattern;
  * Adds the environment variables with which a pod's containers reach the sidecar: {@code HOLDFAST_URL} and the proxy
  * exclusions.
  */
-record Environments(SidecarPorts ports, ProxyBypass bypass) {
-    private static final String URL = "HOLDFAST_URL";
-    private static final Pattern USUAL_URL =
-            Pattern.compile("http://(?:127\\.0\\.0\\.1|localhost):" + SidecarPorts.USUAL_API + "(/?)");
+record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
+    private static final String URL_ENV_VAR = "HOLDFAST_URL";
+    private static final Pattern DEFAULT_URL_PATTERN =
+            Pattern.compile("http://(?:127\\.0\\.0\\.1|localhost):" + SidecarPorts.DEFAULT_API_PORT + "(/?)");
 
     /**
      * Returns the patch for all application containers. Apply it before the sidecar is inserted, which shifts the init
      * containers' indexes. May block.
      */
-    List<Addition> additions(PodSpec pod) {
-        List<Addition> patch = new ArrayList<>();
-        add("containers", pod.getContainers(), patch);
-        add("initContainers", pod.getInitContainers(), patch);
+    List<PatchOperation> buildPatch(PodSpec pod) {
+        List<PatchOperation> patch = new ArrayList<>();
+        addVariables("containers", pod.getContainers(), patch);
+        addVariables("initContainers", pod.getInitContainers(), patch);
         return patch;
     }
 
-    private void add(String list, List<Container> containers, List<Addition> patch) {
+    private void addVariables(String list, List<Container> containers, List<PatchOperation> patch) {
         for (int i = 0; i < containers.size(); i++) {
-            if (!PodContract.SIDECAR.equals(containers.get(i).getName()) && !WaitContainer.isOurs(containers.get(i))) {
-                add("/spec/" + list + '/' + i + "/env", containers.get(i), patch);
+            if (!PodContract.SIDECAR.equals(containers.get(i).getName()) && !WaitContainer.isWaitContainer(containers.get(i))) {
+                addVariables("/spec/" + list + '/' + i + "/env", containers.get(i), patch);
             }
         }
     }
 
-    private void add(String path, Container container, List<Addition> patch) {
+    private void addVariables(String path, Container container, List<PatchOperation> patch) {
         List<EnvVar> variables = new ArrayList<>(container.getEnv());
-        int own = lastIndex(URL, variables);
+        int own = lastIndexOf(URL_ENV_VAR, variables);
         if (own < 0) {
             // Insert it first, because a variable can reference only earlier ones.
-            insert(path, 0, new EnvVar(URL, ports.url(), null), variables, patch);
-        } else if (ports.api() != SidecarPorts.USUAL_API) {
+            insert(path, 0, new EnvVar(URL_ENV_VAR, ports.url(), null), variables, patch);
+        } else if (ports.api() != SidecarPorts.DEFAULT_API_PORT) {
             // The application uses the default port, so a hard-coded default URL would make it call itself. Correct the
             // port.
-            Matcher usual = USUAL_URL.matcher(
+            Matcher usual = DEFAULT_URL_PATTERN.matcher(
                     Objects.requireNonNullElse(variables.get(own).getValue(), ""));
             if (usual.matches()) {
-                patch.add(new Addition(path + '/' + own + "/value", ports.url() + usual.group(1)));
+                patch.add(new PatchOperation(path + '/' + own + "/value", ports.url() + usual.group(1)));
             }
         }
-        for (EnvVar list : bypass.variablesFor(container)) {
+        for (EnvVar list : proxyBypass.variablesFor(container)) {
             // Insert it right after the variable that it extends. Otherwise kubectl apply would move it there, and fail
             // because a pod's spec is immutable.
-            int extended = list.getValue().contains(list.getName()) ? lastIndex(list.getName(), variables) : -1;
+            int extended = list.getValue().contains(list.getName()) ? lastIndexOf(list.getName(), variables) : -1;
             insert(path, extended < 0 ? variables.size() : extended + 1, list, variables, patch);
         }
     }
@@ -66,15 +66,15 @@ record Environments(SidecarPorts ports, ProxyBypass bypass) {
      * Adds a patch operation that inserts a variable. An empty {@code env} list is absent from the pod's JSON, so it is
      * created instead.
      */
-    private static void insert(String path, int index, EnvVar variable, List<EnvVar> present, List<Addition> patch) {
+    private static void insert(String path, int index, EnvVar variable, List<EnvVar> present, List<PatchOperation> patch) {
         patch.add(
                 present.isEmpty()
-                        ? new Addition(path, List.of(variable))
-                        : new Addition(path + '/' + (index == present.size() ? "-" : index), variable));
+                        ? new PatchOperation(path, List.of(variable))
+                        : new PatchOperation(path + '/' + (index == present.size() ? "-" : index), variable));
         present.add(index, variable);
     }
 
-    private static int lastIndex(String name, List<EnvVar> variables) {
+    private static int lastIndexOf(String name, List<EnvVar> variables) {
         int index = variables.size() - 1;
         while (index >= 0 && !name.equals(variables.get(index).getName())) {
             index--;

@@ -7,34 +7,34 @@ import java.nio.ByteBuffer;
  * measure: 128 KiB of empty containers would exceed the operator's heap, because each container adds an entry to the
  * patch.
  */
-sealed interface ReviewSize {
+sealed interface ReviewMemoryEstimate {
 
     /**
-     * The memory needed by the largest review that stays within {@link #MOST_ENTRIES} and the handler's token limit.
+     * The memory needed by the largest review that stays within {@link #MAX_POD_LIST_ENTRIES} and the handler's token limit.
      */
-    long LARGEST = 24L << 20;
+    long MAX_MEMORY_BYTES = 24L << 20;
 
     /**
      * The limit on the total number of containers, volumes and other entries in the pod spec's lists. It is far above
      * that of any real pod.
      */
-    int MOST_ENTRIES = 5000;
+    int MAX_POD_LIST_ENTRIES = 5000;
 
     /** The JSON nesting depth of those entries: review, request, pod, spec, list. */
-    int DEPTH_OF_ENTRIES = 5;
+    int POD_LIST_ENTRY_DEPTH = 5;
 
     /** Heap bytes for each byte of the body: the raw bytes, the parser's characters and the resulting strings. */
-    int PER_BYTE = 5;
+    int HEAP_BYTES_PER_BODY_BYTE = 5;
 
     /** Heap bytes for each JSON object or array, which exists both as a tree node and as a model object. */
-    int PER_OBJECT = 600;
+    int HEAP_BYTES_PER_OBJECT = 600;
 
-    int PER_FIELD = 200;
-    int PER_ENTRY = 2500;
+    int HEAP_BYTES_PER_FIELD = 200;
+    int HEAP_BYTES_PER_LIST_ENTRY = 2500;
 
     /** Estimates the memory for a request body, and consumes the buffer. */
-    static ReviewSize of(ByteBuffer body) {
-        long memory = (long) PER_BYTE * body.remaining();
+    static ReviewMemoryEstimate of(ByteBuffer body) {
+        long memoryBytes = (long) HEAP_BYTES_PER_BODY_BYTE * body.remaining();
         int depth = 0;
         int entries = 0;
         boolean inString = false;
@@ -42,29 +42,29 @@ sealed interface ReviewSize {
         while (body.hasRemaining()) {
             byte next = body.get();
             if (next == 0) { // Jackson would accept UTF-16, in which this scan cannot find the end of a string.
-                return new Refused("the body is not a JSON document in UTF-8");
+                return new Rejected("the body is not a JSON document in UTF-8");
             } else if (inString) {
                 inString = escaped || next != '"';
                 escaped = !escaped && next == '\\';
             } else if (next == '"') {
                 inString = true;
             } else if (next == '{' || next == '[') {
-                entries += depth == DEPTH_OF_ENTRIES ? 1 : 0;
+                entries += depth == POD_LIST_ENTRY_DEPTH ? 1 : 0;
                 depth++;
-                memory += PER_OBJECT;
+                memoryBytes += HEAP_BYTES_PER_OBJECT;
             } else if (next == '}' || next == ']') {
                 depth--;
             } else if (next == ',') {
-                memory += PER_FIELD;
+                memoryBytes += HEAP_BYTES_PER_FIELD;
             }
         }
-        return entries > MOST_ENTRIES
-                ? new Refused("a pod has at most " + MOST_ENTRIES + " containers, volumes and similar entries together")
-                : new Fits(Math.min(LARGEST, memory + (long) PER_ENTRY * entries));
+        return entries > MAX_POD_LIST_ENTRIES
+                ? new Rejected("a pod has at most " + MAX_POD_LIST_ENTRIES + " containers, volumes and similar entries together")
+                : new Accepted(Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_LIST_ENTRY * entries));
     }
 
-    /** The review can be processed, and needs an estimated {@code memory} bytes, at most {@link #LARGEST}. */
-    record Fits(long memory) implements ReviewSize {}
+    /** The review can be processed, and needs an estimated {@code memoryBytes} bytes, at most {@link #MAX_MEMORY_BYTES}. */
+    record Accepted(long memoryBytes) implements ReviewMemoryEstimate {}
 
-    record Refused(String reason) implements ReviewSize {}
+    record Rejected(String reason) implements ReviewMemoryEstimate {}
 }

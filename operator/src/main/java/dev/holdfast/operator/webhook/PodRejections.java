@@ -9,7 +9,7 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.webhook.Injection.Deny.Reason;
+import dev.holdfast.operator.webhook.InjectionDecision.Deny.Reason;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -27,54 +27,54 @@ import org.jspecify.annotations.Nullable;
  * never reach the webhook. The chart's admission policy {@code holdfast-pod-mistakes} rejects those that should have
  * it.
  */
-final class Refusals {
-    private static final String OR_OPT_OUT =
+final class PodRejections {
+    private static final String OPT_OUT_HINT =
             ", or set the label holdfast.dev/inject to \"false\" to run without a lock";
 
-    private static final Pattern LOCK_NAME = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
+    private static final Pattern LOCK_NAME_PATTERN = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
     /** The length of the longest valid lock list, at 63 characters and a comma for each lock. */
-    private static final int LONGEST_LIST = PodContract.MOST_LOCKS * 64;
+    private static final int MAX_LOCK_LIST_CHARS = PodContract.MOST_LOCKS * 64;
     /** The length at which an invalid value is truncated in error messages. */
-    private static final int SHOWN = 80;
+    private static final int MAX_QUOTED_CHARS = 80;
 
     /**
      * The owner kinds whose controllers back off after each rejected pod, and retry at once after {@code kubectl
      * rollout restart}.
      */
-    private static final List<String> RESTARTABLE = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
+    private static final List<String> RESTARTABLE_OWNER_KINDS = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
-    private Refusals() {}
+    private PodRejections() {}
 
     // Checks of the pod's annotations.
 
     /**
      * Parses the {@code holdfast.dev/locks} annotation. It must list at least one lock, with valid and distinct names.
      */
-    static List<String> checkedLocks(@Nullable String annotation) throws Refusal {
+    static List<String> parseLockNames(@Nullable String annotation) throws PodRejectedException {
         if (annotation == null || annotation.isBlank()) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.NO_LOCKS,
                     "the pod has the label holdfast.dev/inject but names no lock; set the annotation"
                             + " holdfast.dev/locks to one or more DistributedLocks of its namespace, such as"
                             + " \"payments\" or \"payments,reports\"");
         }
         // The API server calls webhooks before it validates the length of annotations.
-        if (annotation.length() > LONGEST_LIST) {
+        if (annotation.length() > MAX_LOCK_LIST_CHARS) {
             throw tooManyLocks();
         }
         Set<String> names = new LinkedHashSet<>();
         for (String part : annotation.split(",", -1)) {
             String name = part.strip();
-            if (!LOCK_NAME.matcher(name).matches()) {
-                throw new Refusal(
+            if (!LOCK_NAME_PATTERN.matcher(name).matches()) {
+                throw new PodRejectedException(
                         Reason.BAD_LOCK_NAME,
-                        "the annotation holdfast.dev/locks lists \"" + shown(name)
+                        "the annotation holdfast.dev/locks lists \"" + truncate(name)
                                 + "\", which is not a valid lock name;"
                                 + " separate names by single commas, each of at most 63 lower-case letters, digits"
                                 + " and '-'");
             }
             if (!names.add(name)) {
-                throw new Refusal(
+                throw new PodRejectedException(
                         Reason.DUPLICATE_LOCK,
                         "the annotation holdfast.dev/locks lists \"" + name + "\" twice; list each lock once");
             }
@@ -85,30 +85,30 @@ final class Refusals {
         return List.copyOf(names);
     }
 
-    private static Refusal tooManyLocks() {
-        return new Refusal(
+    private static PodRejectedException tooManyLocks() {
+        return new PodRejectedException(
                 Reason.TOO_MANY_LOCKS,
                 "the annotation holdfast.dev/locks is too long: a pod takes part in at most " + PodContract.MOST_LOCKS
-                        + " locks, in at most " + LONGEST_LIST + " characters; name fewer");
+                        + " locks, in at most " + MAX_LOCK_LIST_CHARS + " characters; name fewer");
     }
 
     /**
      * Parses the {@code holdfast.dev/start} annotation, and checks that it is compatible with the modes of the locks.
      */
-    static Start checkedStart(String asked, List<WantedLock> locks) throws Refusal {
+    static Start parseStartMode(String asked, List<RequestedLock> locks) throws PodRejectedException {
         Start start = Start.parse(asked)
-                .orElseThrow(() -> new Refusal(
+                .orElseThrow(() -> new PodRejectedException(
                         Reason.BAD_START,
                         "the annotation holdfast.dev/start is \"" + asked
                                 + "\"; write Always, Immediately or WhenHeld, or leave it out"));
-        if (start == Start.WhenHeld && locks.stream().anyMatch(WantedLock::isMutex)) {
-            throw new Refusal(
+        if (start == Start.WhenHeld && locks.stream().anyMatch(RequestedLock::isMutex)) {
+            throw new PodRejectedException(
                     Reason.BAD_START,
                     "the annotation holdfast.dev/start is WhenHeld, but a lock of mode Mutex is held on demand only; name"
                             + " locks of mode Leader, or remove the annotation and start the program with holdfast-run --key");
         }
-        if (start == Start.WhenHeld && locks.stream().anyMatch(WantedLock::isSharded)) {
-            throw new Refusal(
+        if (start == Start.WhenHeld && locks.stream().anyMatch(RequestedLock::isSharded)) {
+            throw new PodRejectedException(
                     Reason.BAD_START,
                     "the annotation holdfast.dev/start is WhenHeld, but a pod gets shards only after its application has"
                             + " asked for them, so it would never start; remove the annotation, and run the shards"
@@ -121,28 +121,28 @@ final class Refusals {
      * Creates the rejection for an unusable {@code holdfast.dev/on-lost} annotation. {@link StopOnLoss} supplies the
      * reason.
      */
-    static Refusal badOnLost(String why) {
-        return new Refusal(Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why);
+    static PodRejectedException badOnLost(String why) {
+        return new PodRejectedException(Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why);
     }
 
     /** Creates the rejection for an unusable port annotation. {@link SidecarPorts} supplies the reason. */
-    static Refusal badPort(Setting setting, String why) {
-        return new Refusal(Reason.BAD_PORT, quoted(setting) + why);
+    static PodRejectedException badPort(SidecarAnnotation sidecarAnnotation, String why) {
+        return new PodRejectedException(Reason.BAD_PORT, describeAnnotation(sidecarAnnotation) + why);
     }
 
     /**
      * Creates the rejection for an unusable request or limit annotation. {@link SidecarResources} supplies the reason.
      */
-    static Refusal badResources(Setting setting, String why) {
-        return new Refusal(Reason.BAD_RESOURCES, quoted(setting) + why);
+    static PodRejectedException badResources(SidecarAnnotation sidecarAnnotation, String why) {
+        return new PodRejectedException(Reason.BAD_RESOURCES, describeAnnotation(sidecarAnnotation) + why);
     }
 
-    private static String quoted(Setting setting) {
-        return "the annotation " + setting.key() + " is \"" + shown(setting.text()) + "\", ";
+    private static String describeAnnotation(SidecarAnnotation sidecarAnnotation) {
+        return "the annotation " + sidecarAnnotation.key() + " is \"" + truncate(sidecarAnnotation.value()) + "\", ";
     }
 
-    private static String shown(String text) {
-        return text.length() <= SHOWN ? text : text.substring(0, SHOWN) + "...";
+    private static String truncate(String text) {
+        return text.length() <= MAX_QUOTED_CHARS ? text : text.substring(0, MAX_QUOTED_CHARS) + "...";
     }
 
     // Checks of the pod's spec.
@@ -150,142 +150,142 @@ final class Refusals {
     /**
      * Rejects a pod that cannot run a sidecar for these locks, because of its host network, its OS or a name conflict.
      */
-    static void check(PodSpec pod, Set<String> locks) throws Refusal {
+    static void checkPodSpec(PodSpec pod, Set<String> locks) throws PodRejectedException {
         // Different ports would not make hostNetwork safe. The replicas of a workload share the same ports, so one
         // pod's sidecar could pass the startup probe of another, whose application would then run without the lock.
         if (Boolean.TRUE.equals(pod.getHostNetwork())) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.HOST_NETWORK,
                     "the pod has hostNetwork: true, so every process of the Kubernetes node could use its locks, and the"
                             + " sidecar of another pod could answer for it, whatever the ports are; remove hostNetwork"
-                            + OR_OPT_OUT);
+                            + OPT_OUT_HINT);
         }
         if (pod.getOs() != null && "windows".equals(pod.getOs().getName())) {
-            throw new Refusal(Reason.NOT_LINUX, "the sidecar runs on Linux only; run the pod there" + OR_OPT_OUT);
+            throw new PodRejectedException(Reason.NOT_LINUX, "the sidecar runs on Linux only; run the pod there" + OPT_OUT_HINT);
         }
         checkContainers(pod);
         checkVolumes(pod, locks);
     }
 
-    private static void checkContainers(PodSpec pod) throws Refusal {
-        boolean clash = pod.getContainers().stream().anyMatch(Refusals::hasOurName)
+    private static void checkContainers(PodSpec pod) throws PodRejectedException {
+        boolean clash = pod.getContainers().stream().anyMatch(PodRejections::hasSidecarName)
                 || pod.getInitContainers().stream()
-                        .anyMatch(container -> hasOurName(container) && !SidecarContainer.isOurs(container));
+                        .anyMatch(container -> hasSidecarName(container) && !SidecarContainer.isInjectedSidecar(container));
         if (clash) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.NAME_CLASH,
                     "the pod has its own container named \"holdfast\", which is the name of the sidecar; rename the"
-                            + " container" + OR_OPT_OUT);
+                            + " container" + OPT_OUT_HINT);
         }
     }
 
-    private static void checkVolumes(PodSpec pod, Set<String> locks) throws Refusal {
+    private static void checkVolumes(PodSpec pod, Set<String> locks) throws PodRejectedException {
         List<Volume> taken = pod.getVolumes().stream()
                 .filter(volume ->
-                        PodContract.SIDECAR.equals(volume.getName()) || SidecarVolumes.LOCKS.equals(volume.getName()))
+                        PodContract.SIDECAR.equals(volume.getName()) || SidecarVolumes.LOCKS_VOLUME_NAME.equals(volume.getName()))
                 .toList();
         if (taken.isEmpty()) {
             return;
         }
         Set<String> others = taken.stream()
-                .filter(volume -> volume.getName().equals(SidecarVolumes.LOCKS))
+                .filter(volume -> volume.getName().equals(SidecarVolumes.LOCKS_VOLUME_NAME))
                 .findAny()
                 .map(SidecarVolumes::locksIn)
                 .orElse(Set.of());
-        if (others.isEmpty() && pod.getInitContainers().stream().anyMatch(Refusals::hasOurName)) {
+        if (others.isEmpty() && pod.getInitContainers().stream().anyMatch(PodRejections::hasSidecarName)) {
             // A format 0 sidecar reads its Redis nodes from a ConfigMap that is no longer updated. With outdated nodes,
             // it could become a second holder.
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.NAME_CLASH,
                     "the pod is a copy of one with the sidecar of an older version; remove the init container \"holdfast\""
                             + " and the volume \"holdfast\" from the copy, and it gets the current sidecar");
         }
         if (others.isEmpty()) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.NAME_CLASH,
                     "the pod has its own volume named \"" + taken.getFirst().getName()
-                            + "\", which is the name of a volume of the sidecar; rename the volume" + OR_OPT_OUT);
+                            + "\", which is the name of a volume of the sidecar; rename the volume" + OPT_OUT_HINT);
         }
         if (!others.equals(locks)) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.OTHER_LOCKS,
-                    "the pod is a copy of one that was injected for the locks " + sorted(others)
-                            + ", but its annotation holdfast.dev/locks names " + sorted(locks)
+                    "the pod is a copy of one that was injected for the locks " + joinSorted(others)
+                            + ", but its annotation holdfast.dev/locks names " + joinSorted(locks)
                             + "; remove the init container \"holdfast\" and the volumes \"holdfast\" and \"holdfast-locks\" from the copy");
         }
     }
 
-    private static boolean hasOurName(Container container) {
+    private static boolean hasSidecarName(Container container) {
         return PodContract.SIDECAR.equals(container.getName());
     }
 
-    private static String sorted(Set<String> names) {
+    private static String joinSorted(Set<String> names) {
         return String.join(",", names.stream().sorted().toList());
     }
 
     // Checks of the objects that the pod needs in its namespace.
 
-    static Refusal tooNarrow(Bounds bounds, ComputeResource resource) {
-        return new Refusal(
+    static PodRejectedException limitRangeMaxTooLow(LimitRangeConstraints limitRangeConstraints, ComputeResource resource) {
+        return new PodRejectedException(
                 Reason.BAD_RESOURCES,
-                bounds.source() + " allows a container at most " + resource.format(bounds.max()) + " of " + resource.key
-                        + ", but Holdfast's sidecar needs " + resource.format(resource.leastLimit)
-                        + "; raise its max to " + resource.format(resource.usualLimit));
+                limitRangeConstraints.description() + " allows a container at most " + resource.format(limitRangeConstraints.max()) + " of " + resource.resourceName
+                        + ", but Holdfast's sidecar needs " + resource.format(resource.minLimit)
+                        + "; raise its max to " + resource.format(resource.fallbackLimit));
     }
 
-    static Refusal withoutOwnNodes(Pod pod, String namespace, WantedLock lock) {
-        return new Refusal(
+    static PodRejectedException dedicatedNodeSetMissing(Pod pod, String namespace, RequestedLock lock) {
+        return new PodRejectedException(
                 Reason.UNKNOWN_NODE_SET,
                 "lock \"" + lock.name() + "\" uses the own Redis nodes of namespace \"" + namespace
                         + "\", and the operator has not created their RedisNodeSet yet; if this lasts, kubectl describe dlock "
-                        + lock.name() + " says why" + andAgain(pod));
+                        + lock.name() + " says why" + retryHint(pod));
     }
 
     /**
      * Creates the rejection for a lock that does not exist. It does not list the existing locks, because any pod in the
      * cluster can call the webhook.
      */
-    static Refusal unknownLock(Pod pod, String namespace, String name) {
-        return new Refusal(
+    static PodRejectedException unknownLock(Pod pod, String namespace, String name) {
+        return new PodRejectedException(
                 Reason.UNKNOWN_LOCK,
                 "no DistributedLock \"" + name + "\" in namespace \"" + namespace
                         + "\"; apply it, or correct the annotation holdfast.dev/locks (kubectl get distributedlocks"
-                        + " lists all locks)" + andAgain(pod));
+                        + " lists all locks)" + retryHint(pod));
     }
 
-    static Refusal withoutNodeSet(Pod pod, String namespace, WantedLock lock, boolean hasClusterRedis) {
+    static PodRejectedException nodeSetMissing(Pod pod, String namespace, RequestedLock lock, boolean hasClusterRedis) {
         String otherwise = hasClusterRedis
                 ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
                 : "";
-        return new Refusal(
+        return new PodRejectedException(
                 Reason.UNKNOWN_NODE_SET,
                 "lock \"" + lock.name() + "\" uses RedisNodeSet \"" + lock.nodeSet()
                         + "\", which does not exist in namespace \"" + namespace + "\"; apply it" + otherwise
-                        + andAgain(pod));
+                        + retryHint(pod));
     }
 
     /**
      * Creates the rejection for a lock or node set with a value that this operator version does not know. The pod would
      * otherwise start with settings that differ from its lock's.
      */
-    static Refusal withUnknownValue(Pod pod, String kind, String name, String problem) {
-        return new Refusal(Reason.UNKNOWN_VALUE, kind + " \"" + name + "\": " + problem + andAgain(pod));
+    static PodRejectedException unknownValue(Pod pod, String kind, String name, String problem) {
+        return new PodRejectedException(Reason.UNKNOWN_VALUE, kind + " \"" + name + "\": " + problem + retryHint(pod));
     }
 
     /**
      * Creates the rejection for a lock that needs the cluster-wide node set while that is disabled. The pod would otherwise
      * wait forever for the credentials Secret.
      */
-    static Refusal withoutClusterRedis(Pod pod, String namespace, WantedLock lock) {
-        return new Refusal(
+    static PodRejectedException clusterNodeSetDisabled(Pod pod, String namespace, RequestedLock lock) {
+        return new PodRejectedException(
                 Reason.UNKNOWN_NODE_SET,
                 "lock \"" + lock.name() + "\" names no nodeSet, and the cluster's Redis is switched off"
                         + " (clusterNodeSet.enabled of the chart); delete the lock, and apply it with a RedisNodeSet of"
-                        + " namespace \"" + namespace + "\" as its nodeSet" + andAgain(pod));
+                        + " namespace \"" + namespace + "\" as its nodeSet" + retryHint(pod));
     }
 
-    private static String andAgain(Pod pod) {
-        return RESTARTABLE.stream()
+    private static String retryHint(Pod pod) {
+        return RESTARTABLE_OWNER_KINDS.stream()
                 .filter(kind ->
                         pod.getMetadata().getOwnerReferences().stream().anyMatch(owner -> kind.equals(owner.getKind())))
                 .map(kind ->
@@ -299,14 +299,14 @@ final class Refusals {
      * sidecar keeps the Redis nodes that it started with. A Secret that is owned by an earlier lock of this namespace
      * is accepted, because users reapply a lock together with its pods.
      */
-    static void checkRewritten(Pod pod, String namespace, String lock, Optional<Secret> configuration) throws Refusal {
+    static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration) throws PodRejectedException {
         if (configuration.filter(secret -> isRestored(secret, namespace, lock)).isPresent()) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.RESTORED_LOCK,
                     "the Secret " + PodContract.lockObject(lock)
                             + " comes from a backup or an earlier lock, and the operator"
                             + " has not rewritten it yet; create the pod again when the lock is Ready (kubectl describe dlock "
-                            + lock + " says what it waits for)" + andAgain(pod));
+                            + lock + " says what it waits for)" + retryHint(pod));
         }
     }
 
@@ -329,14 +329,14 @@ final class Refusals {
      * <p>A restored Secret is recognized by not being owned by the restored lock. If the restore tool has rewritten the
      * owner, it is recognized by the node set, which has no status at first and then reports {@code ClusterNameTaken}.
      */
-    static void checkNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
-            throws Refusal {
+    static void checkSharedLockSecretNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
+            throws PodRejectedException {
         boolean mayBeTaken = set.getStatus() == null
                 || set.getStatus().conditions().stream().anyMatch(it -> "ClusterNameTaken".equals(it.getReason()));
         if (configuration
                 .filter(secret -> mayBeTaken || !secret.hasOwnerReferenceFor(lock))
                 .isPresent()) {
-            throw new Refusal(
+            throw new PodRejectedException(
                     Reason.RESTORED_LOCK,
                     "clusters share the lock \"" + lock.getMetadata().getName() + "\", and its Secret "
                             + PodContract.lockObject(lock.getMetadata().getName())

@@ -13,13 +13,13 @@ import java.util.Optional;
  *
  * @param shards the effective number of shards in mode Shards, and otherwise 0
  */
-record WantedLock(String name, DistributedLockSpec spec, int shards) {
+record RequestedLock(String name, DistributedLockSpec spec, int shards) {
 
-    static WantedLock of(String name, DistributedLock lock) {
+    static RequestedLock of(String name, DistributedLock lock) {
         int shards = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
                 .orElse(Objects.requireNonNullElse(lock.getSpec().shards(), 0));
-        return new WantedLock(name, lock.getSpec(), shards);
+        return new RequestedLock(name, lock.getSpec(), shards);
     }
 
     /** Returns the name of the lock's node set, which is {@code cluster} if it names none. */

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.webhook;
 
-import dev.holdfast.operator.webhook.Injection.Addition;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Probe;
@@ -13,36 +13,36 @@ import java.util.Optional;
  * through its proxy. A classic (non-native) proxy starts only after the Holdfast sidecar's startup probe has passed, so
  * the pod would deadlock.
  */
-final class Istio {
-    private static final String NATIVE_SIDECAR = "sidecar.istio.io/nativeSidecar";
-    private static final String REWRITE_PROBES = "sidecar.istio.io/rewriteAppHTTPProbers";
+final class IstioCompatibility {
+    private static final String NATIVE_SIDECAR_ANNOTATION = "sidecar.istio.io/nativeSidecar";
+    private static final String REWRITE_PROBES_ANNOTATION = "sidecar.istio.io/rewriteAppHTTPProbers";
 
-    private Istio() {}
+    private IstioCompatibility() {}
 
     /**
      * Returns a patch that makes Istio inject its proxy as a native sidecar, which starts before Holdfast's. Empty if
      * that is not needed, or if the pod sets the annotation itself.
      */
-    static Optional<Addition> nativeProxy(Pod pod, Container sidecar) {
-        return needsProxyFirst(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR)
-                ? Optional.of(Addition.ofAnnotation(NATIVE_SIDECAR, "true"))
+    static Optional<PatchOperation> nativeSidecarPatch(Pod pod, Container sidecar) {
+        return needsProxyFirst(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR_ANNOTATION)
+                ? Optional.of(PatchOperation.ofAnnotation(NATIVE_SIDECAR_ANNOTATION, "true"))
                 : Optional.empty();
     }
 
-    static Optional<String> warning(Pod pod, Container sidecar) {
-        return needsProxyFirst(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR))
-                ? Optional.of("with Istio's classic proxy, this pod never starts; remove " + NATIVE_SIDECAR
-                        + ", or set " + REWRITE_PROBES + " to \"false\"")
+    static Optional<String> classicProxyWarning(Pod pod, Container sidecar) {
+        return needsProxyFirst(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR_ANNOTATION))
+                ? Optional.of("with Istio's classic proxy, this pod never starts; remove " + NATIVE_SIDECAR_ANNOTATION
+                        + ", or set " + REWRITE_PROBES_ANNOTATION + " to \"false\"")
                 : Optional.empty();
     }
 
     private static boolean needsProxyFirst(Pod pod, Container sidecar) {
         return sidecar.getStartupProbe() != null
-                && !"false".equals(annotations(pod).get(REWRITE_PROBES));
+                && !"false".equals(annotations(pod).get(REWRITE_PROBES_ANNOTATION));
     }
 
     /** Whether the container's liveness probe is the given probe after Istio has rewritten it. */
-    static boolean isRedirected(Probe probe, Container container) {
+    static boolean isRewrittenProbe(Probe probe, Container container) {
         Probe found = container.getLivenessProbe();
         return found.getHttpGet() != null
                 && ("/app-health/" + container.getName() + "/livez")

@@ -22,30 +22,30 @@ import org.slf4j.LoggerFactory;
  * Looks up objects directly on the API server. Users often apply locks together with their pods, so a cache may not
  * have them yet. Thread-safe.
  */
-public final class ApiLookup implements AdmissionHandler.Lookup {
-    private static final Logger log = LoggerFactory.getLogger(ApiLookup.class);
+public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.ApiLookup");
 
     /** The page size for listing LimitRanges. Only one page is read, because a namespace typically has one or two. */
-    private static final long MOST_LIMIT_RANGES = 16;
+    private static final long MAX_LIMIT_RANGES = 16;
 
     private final KubernetesClient client;
-    private final BiPredicate<String, String> podsOnClusterRedis;
-    private final BooleanSupplier upgraded;
+    private final BiPredicate<String, String> hasPodsOnClusterNodeSet;
+    private final BooleanSupplier isUpgradedInstallation;
     private final BooleanSupplier openShift;
 
     /**
-     * Creates a lookup. The last three arguments implement {@link #hasPodsOnClusterRedis}, {@link #isUpgraded} and
+     * Creates a lookup. The last three arguments implement {@link #hasPodsOnClusterNodeSet}, {@link #isUpgradedInstallation} and
      * {@link #isOpenShift}.
      */
-    public ApiLookup(
+    public ApiServerLookup(
             KubernetesClient client,
-            BiPredicate<String, String> podsOnClusterRedis,
-            BooleanSupplier upgraded,
+            BiPredicate<String, String> hasPodsOnClusterNodeSet,
+            BooleanSupplier isUpgradedInstallation,
             BooleanSupplier openShift) {
         this.openShift = openShift;
-        this.upgraded = upgraded;
+        this.isUpgradedInstallation = isUpgradedInstallation;
         this.client = client;
-        this.podsOnClusterRedis = podsOnClusterRedis;
+        this.hasPodsOnClusterNodeSet = hasPodsOnClusterNodeSet;
     }
 
     @Override
@@ -59,13 +59,13 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     }
 
     @Override
-    public boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        return podsOnClusterRedis.test(namespace, lock);
+    public boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
+        return hasPodsOnClusterNodeSet.test(namespace, lock);
     }
 
     @Override
-    public boolean isUpgraded() {
-        return upgraded.getAsBoolean();
+    public boolean isUpgradedInstallation() {
+        return isUpgradedInstallation.getAsBoolean();
     }
 
     @Override
@@ -75,27 +75,27 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
 
     @Override
     public List<LimitRange> limitRanges(String namespace) {
-        return ifAllowed(
+        return callOrDefaultIfForbidden(
                 "list limitranges",
                 List.of(),
                 () -> client.limitRanges()
                         .inNamespace(namespace)
                         .list(new ListOptionsBuilder()
-                                .withLimit(MOST_LIMIT_RANGES)
+                                .withLimit(MAX_LIMIT_RANGES)
                                 .build())
                         .getItems());
     }
 
     @Override
     public Optional<Map<String, String>> proxyVariables(ProxyVariableSource kind, String namespace, String name) {
-        return ifAllowed("get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
+        return callOrDefaultIfForbidden("get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
     }
 
     /**
      * Runs an API call, and returns a fallback value if it is forbidden. The RBAC roles of an older chart lack these
      * permissions, and most pods work without them.
      */
-    private static <T> T ifAllowed(String right, T otherwise, Supplier<T> call) {
+    private static <T> T callOrDefaultIfForbidden(String permission, T fallback, Supplier<T> call) {
         try {
             return call.get();
         } catch (KubernetesClientException e) {
@@ -103,10 +103,10 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
                 throw e;
             }
             log.atWarn()
-                    .addKeyValue("right", right)
+                    .addKeyValue("right", permission)
                     .log(
                             "the operator lacks a right, and injects the pod without that right; upgrade the chart's roles");
-            return otherwise;
+            return fallback;
         }
     }
 }

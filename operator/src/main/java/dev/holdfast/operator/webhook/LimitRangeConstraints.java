@@ -12,36 +12,36 @@ import java.util.stream.Stream;
 /**
  * The combined constraints of a namespace's LimitRanges on a container's CPU or memory.
  *
- * @param ratio the maximum ratio of limit to request, in thousandths
+ * @param maxRatioThousandths the maximum ratio of limit to request, in thousandths
  * @param defaultLimit the limit that the API server gives a container without one
- * @param source a description of the LimitRanges, for error messages
+ * @param description a description of the LimitRanges, for error messages
  */
-record Bounds(
+record LimitRangeConstraints(
         ComputeResource resource,
         long min,
         long max,
-        Optional<Long> ratio,
+        Optional<Long> maxRatioThousandths,
         Optional<Long> defaultLimit,
-        String source) {
-    private static final long ONE = 1000;
+        String description) {
+    private static final long RATIO_SCALE = 1000;
 
-    static Bounds of(ComputeResource resource, List<LimitRange> ranges) {
-        List<LimitRangeItem> items = ranges.stream().flatMap(Bounds::items).toList();
+    static LimitRangeConstraints of(ComputeResource resource, List<LimitRange> ranges) {
+        List<LimitRangeItem> items = ranges.stream().flatMap(LimitRangeConstraints::containerItems).toList();
         String names = ranges.stream()
-                .filter(range -> items(range).findAny().isPresent())
+                .filter(range -> containerItems(range).findAny().isPresent())
                 .map(range -> '"' + range.getMetadata().getName() + '"')
                 .collect(Collectors.joining(" or "));
-        return new Bounds(
+        return new LimitRangeConstraints(
                 resource,
-                amounts(items, item -> resource.in(item.getMin())).max().orElse(0),
-                least(items, item -> resource.in(item.getMax())).orElse(ComputeResource.ENDLESS),
-                least(items, item -> resource.ratioIn(item.getMaxLimitRequestRatio()))
-                        .map(ratio -> Math.max(ONE, ratio)),
-                least(items, item -> resource.in(item.getDefault()).or(() -> resource.in(item.getMax()))),
+                amounts(items, item -> resource.amountIn(item.getMin())).max().orElse(0),
+                minAmount(items, item -> resource.amountIn(item.getMax())).orElse(ComputeResource.UNLIMITED),
+                minAmount(items, item -> resource.ratioIn(item.getMaxLimitRequestRatio()))
+                        .map(ratio -> Math.max(RATIO_SCALE, ratio)),
+                minAmount(items, item -> resource.amountIn(item.getDefault()).or(() -> resource.amountIn(item.getMax()))),
                 "the namespace's LimitRange " + names);
     }
 
-    private static Stream<LimitRangeItem> items(LimitRange range) {
+    private static Stream<LimitRangeItem> containerItems(LimitRange range) {
         return Stream.ofNullable(range.getSpec())
                 .flatMap(spec -> spec.getLimits().stream())
                 .filter(item -> "Container".equals(item.getType()));
@@ -51,7 +51,7 @@ record Bounds(
         return items.stream().map(amount).flatMap(Optional::stream).mapToLong(Long::longValue);
     }
 
-    private static Optional<Long> least(List<LimitRangeItem> items, Function<LimitRangeItem, Optional<Long>> amount) {
+    private static Optional<Long> minAmount(List<LimitRangeItem> items, Function<LimitRangeItem, Optional<Long>> amount) {
         return amounts(items, amount).boxed().min(Long::compare);
     }
 
@@ -59,7 +59,7 @@ record Bounds(
      * Clamps an amount to the range from {@link #min} to {@link #max}. If conflicting LimitRanges leave no valid
      * amount, the minimum wins.
      */
-    long nearest(long amount) {
+    long clamp(long amount) {
         return Math.max(min, Math.min(max, amount));
     }
 
@@ -68,24 +68,24 @@ record Bounds(
      * is more than 4.03 times 100m.
      */
     boolean allowsRatio(long request, long limit) {
-        return ratio.isEmpty() || (double) limit / (double) request * ONE <= (double) ratio.get();
+        return maxRatioThousandths.isEmpty() || (double) limit / (double) request * RATIO_SCALE <= (double) maxRatioThousandths.get();
     }
 
     /** Returns the smallest request that the ratio allows with this limit, rounded up. */
-    long leastRequest(long limit) {
-        if (ratio.isEmpty()) {
+    long minRequestFor(long limit) {
+        if (maxRatioThousandths.isEmpty()) {
             return 0;
         }
-        long request = Math.ceilDiv(Math.ceilDiv(limit * ONE, ratio.get()), resource.step) * resource.step;
-        return Math.min(limit, allowsRatio(request, limit) ? request : request + resource.step);
+        long request = Math.ceilDiv(Math.ceilDiv(limit * RATIO_SCALE, maxRatioThousandths.get()), resource.granularity) * resource.granularity;
+        return Math.min(limit, allowsRatio(request, limit) ? request : request + resource.granularity);
     }
 
     /** Returns the largest limit that the ratio allows with this request. */
-    long greatestLimit(long request) {
-        if (ratio.isEmpty()) {
-            return ComputeResource.ENDLESS;
+    long maxLimitFor(long request) {
+        if (maxRatioThousandths.isEmpty()) {
+            return ComputeResource.UNLIMITED;
         }
-        long limit = Math.min(ComputeResource.ENDLESS, (long) ((double) request * (double) ratio.get() / ONE));
+        long limit = Math.min(ComputeResource.UNLIMITED, (long) ((double) request * (double) maxRatioThousandths.get() / RATIO_SCALE));
         return Math.max(request, allowsRatio(request, limit) ? limit : limit - 1);
     }
 }
