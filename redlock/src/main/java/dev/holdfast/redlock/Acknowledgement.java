@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A Redis node's confirmation of an acquisition, commit or renewal, which counts as its vote for a limited time.
  *
- * @param since when the request was sent
- * @param validity for how many nanoseconds after {@code since} the vote counts
+ * @param sentAt when the request was sent
+ * @param validityNanos for how many nanoseconds after {@code sentAt} the vote counts
  * @param voter the server that voted; null unless the nodes are external
  */
-record Acknowledgement(Tick since, long validity, @Nullable Voter voter) {}
+record Acknowledgement(Tick sentAt, long validityNanos, @Nullable Voter voter) {}

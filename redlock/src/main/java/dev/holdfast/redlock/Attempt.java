@@ -37,105 +37,105 @@ final class Attempt {
         COMMITTING,
         COMMITTED,
         /** The node did not respond. It may still execute the request. */
-        SILENT,
-        NONE
+        NO_RESPONSE,
+        NOT_GRANTED
     }
 
     private final Engine engine;
     private final RedlockObserver observer;
-    private final AttemptLimit limit;
+    private final AttemptLimiter attemptLimiter;
     private final Claim claim;
     private final LeaseTiming timing;
     private final RecordWatch watch;
     private final Tick watchedSince;
-    private final String waiter;
+    private final String waiterId;
     private final BiConsumer<Lease, Boolean> onAcquired;
     private final ObjLongConsumer<Acquisition> onRefused;
     private final Vote[] votes;
-    private final long[] numbers;
+    private final long[] grantedTokens;
     private final List<NodeFault> faults = new ArrayList<>(0);
     private final Tick startedAt;
-    private final BitSet askedTwice = new BitSet(0);
-    private long hint;
+    private final BitSet retriedNodes = new BitSet(0);
+    private long proposedToken;
     private long token;
-    private int heldByOthers;
+    private int heldByOthersCount;
 
     /** Whether any node reported that the previous holder did not release the lock gracefully. */
     private boolean dirty;
     private boolean decided;
-    private boolean isCheckDue;
+    private boolean isRecheckScheduled;
     private @Nullable Lease lease;
 
     /**
      * Creates an attempt, which does nothing until {@link #start}.
      *
      * @param watchedSince observations from before this time are too old to identify the current holder
-     * @param waiter the id under which this process waits in the lock's queue, or empty
+     * @param waiterId the id under which this process waits in the lock's queue, or empty
      * @param onAcquired receives the lease, and whether the previous holder failed to release the lock gracefully
      * @param onRefused receives the reason, and how many nanoseconds the attempt took. Exactly one of the two callbacks
      *     is called
      */
     Attempt(
-            Contenders contenders,
+            ContenderContext contenderContext,
             Claim claim,
             RecordWatch watch,
             Tick watchedSince,
-            String waiter,
+            String waiterId,
             BiConsumer<Lease, Boolean> onAcquired,
             ObjLongConsumer<Acquisition> onRefused) {
-        this.engine = contenders.engine;
-        this.observer = contenders.observer;
-        this.limit = contenders.attempts;
+        this.engine = contenderContext.engine;
+        this.observer = contenderContext.observer;
+        this.attemptLimiter = contenderContext.attemptLimiter;
         this.claim = claim;
         this.timing = claim.timing;
         this.watch = watch;
         this.watchedSince = watchedSince;
-        this.waiter = waiter;
+        this.waiterId = waiterId;
         this.onAcquired = onAcquired;
         this.onRefused = onRefused;
-        this.votes = new Vote[engine.nodes()];
+        this.votes = new Vote[engine.nodeCount()];
         Arrays.fill(votes, Vote.PENDING);
-        this.numbers = new long[votes.length];
+        this.grantedTokens = new long[votes.length];
         this.startedAt = engine.now();
     }
 
     void start() {
-        hint = engine.newHint();
+        proposedToken = engine.nextProposedToken();
         for (int node = 0; node < votes.length; node++) {
-            acquire(node, startedAt);
+            sendAcquire(node, startedAt);
         }
     }
 
-    private void acquire(int node, Tick now) {
-        ask(node, claim.acquire(watch.proof(node, now), waiter, hint), now);
+    private void sendAcquire(int node, Tick now) {
+        sendRequest(node, claim.newAcquireRequest(watch.expiryWitness(node, now), waiterId, proposedToken), now);
     }
 
-    private void ask(int node, Request request, Tick sent) {
-        engine.ask(node, request, reply -> onReply(node, sent, reply));
+    private void sendRequest(int node, Request request, Tick sent) {
+        engine.send(node, request, reply -> onReply(node, sent, reply));
     }
 
     private void onReply(int node, Tick sent, Reply reply) {
         Tick now = engine.now();
         claim.onWriteReply(node, sent, reply);
-        count(node, sent, now, reply);
-        decideOnce(now);
+        recordReply(node, sent, now, reply);
+        decideIfUndecided(now);
     }
 
-    private void decideOnce(Tick now) {
+    private void decideIfUndecided(Tick now) {
         if (!decided) {
             decide(now);
             if (decided) {
-                limit.onDecided();
+                attemptLimiter.onAttemptDecided();
             }
         }
     }
 
-    private void count(int node, Tick sent, Tick now, Reply reply) {
+    private void recordReply(int node, Tick sent, Tick now, Reply reply) {
         switch (reply) {
             case Reply.Granted granted -> {
                 acknowledge(node, sent, now);
                 dirty |= granted.dirty();
-                numbers[node] = granted.number();
+                grantedTokens[node] = granted.number();
                 votes[node] = Vote.GRANTED;
                 if (token != 0) {
                     commit(node);
@@ -147,16 +147,16 @@ final class Attempt {
             }
             case Reply.Held held -> {
                 if (claim.releaseLeftover(node, held.record())) {
-                    askAgain(node, now);
+                    retryAfterLeftoverRelease(node, now);
                 } else {
-                    heldByOthers++;
-                    votes[node] = Vote.NONE;
-                    watch.saw(node, held.record(), held.number(), now);
+                    heldByOthersCount++;
+                    votes[node] = Vote.NOT_GRANTED;
+                    watch.recordObservation(node, held.record(), held.number(), now);
                 }
             }
-            case Reply.NoVote(var reason) -> fault(node, Vote.NONE, reason);
-            case Reply.Unreachable(var reason) -> fault(node, Vote.SILENT, reason);
-            case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NONE;
+            case Reply.NoVote(var reason) -> recordFault(node, Vote.NOT_GRANTED, reason);
+            case Reply.Unreachable(var reason) -> recordFault(node, Vote.NO_RESPONSE, reason);
+            case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NOT_GRANTED;
             case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.Forgotten _ ->
                 throw new IllegalStateException("not an answer to an acquisition: " + reply);
         }
@@ -166,12 +166,12 @@ final class Attempt {
      * Repeats the acquire request once on a node that still had the record of an ended attempt of this process. The
      * release of that record has just been queued, and reaches the node first.
      */
-    private void askAgain(int node, Tick now) {
-        if (decided || askedTwice.get(node)) {
-            fault(node, Vote.NONE, "it still has the entry of an earlier attempt");
+    private void retryAfterLeftoverRelease(int node, Tick now) {
+        if (decided || retriedNodes.get(node)) {
+            recordFault(node, Vote.NOT_GRANTED, "it still has the entry of an earlier attempt");
         } else {
-            askedTwice.set(node);
-            acquire(node, now);
+            retriedNodes.set(node);
+            sendAcquire(node, now);
         }
     }
 
@@ -186,44 +186,44 @@ final class Attempt {
         }
     }
 
-    private void fault(int node, Vote vote, String reason) {
+    private void recordFault(int node, Vote vote, String reason) {
         votes[node] = vote;
-        watch.gaveNoVote(node);
+        watch.markUnavailable(node);
         faults.add(new NodeFault(engine.address(node), reason));
     }
 
     private void decide(Tick now) {
         int quorum = engine.quorum;
-        if (token == 0 && votes(Vote.GRANTED) >= quorum) {
+        if (token == 0 && countVotes(Vote.GRANTED) >= quorum) {
             chooseToken();
         }
-        int committed = votes(Vote.COMMITTED);
+        int committed = countVotes(Vote.COMMITTED);
         if (committed >= quorum) {
-            long remaining = claim.remaining(now, quorum);
+            long remaining = claim.remainingValidityNanos(now, quorum);
             // A replaced server must not be among those that store the token.
-            if (!claim.sawReplaced() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
+            if (!claim.sawReplacedServer() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
                 Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), watch);
                 lease = acquired;
                 onAcquired.accept(acquired, dirty);
             } else {
-                refuse(withoutValidVotes(now), now);
+                releaseAndRefuse(invalidQuorumResult(now), now);
             }
             return;
         }
-        int pending = votes(Vote.PENDING);
-        int possible = committed + pending + votes(Vote.GRANTED) + votes(Vote.COMMITTING);
-        int cast = votes.length - faults.size() - pending;
+        int pending = countVotes(Vote.PENDING);
+        int possible = committed + pending + countVotes(Vote.GRANTED) + countVotes(Vote.COMMITTING);
+        int votesCast = votes.length - faults.size() - pending;
         // The reason for a refusal is known only when it is clear whether a quorum of nodes votes at all.
-        boolean isReasonKnown = cast >= quorum || cast + pending < quorum;
-        if ((possible < quorum && isReasonKnown) || (cast >= quorum && isSplit(possible))) {
-            refuse(refusal(cast, now), now);
-        } else if (cast >= quorum && heldByOthers > 0 && !isCheckDue) {
+        boolean isReasonKnown = votesCast >= quorum || votesCast + pending < quorum;
+        if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isSplit(possible))) {
+            releaseAndRefuse(refusal(votesCast, now), now);
+        } else if (votesCast >= quorum && heldByOthersCount > 0 && !isRecheckScheduled) {
             // Check again on a timer, because a node that has just frozen sends no reply that would trigger a check.
-            isCheckDue = true;
-            engine.after(Congestion.SILENCE / 2, () -> {
-                isCheckDue = false;
-                decideOnce(engine.now());
+            isRecheckScheduled = true;
+            engine.schedule(CongestionMonitor.UNRESPONSIVE_TIMEOUT_NANOS / 2, () -> {
+                isRecheckScheduled = false;
+                decideIfUndecided(engine.now());
             });
         }
     }
@@ -234,7 +234,7 @@ final class Attempt {
      */
     private boolean isSplit(int possible) {
         int unlikely = 0;
-        for (int node = 0; node < votes.length && heldByOthers > 0; node++) {
+        for (int node = 0; node < votes.length && heldByOthersCount > 0; node++) {
             unlikely += votes[node] == Vote.PENDING && engine.isFailing(node) ? 1 : 0;
         }
         return possible - unlikely < engine.quorum;
@@ -244,8 +244,8 @@ final class Attempt {
      * Builds the result for a quorum whose votes came too late, or included a replaced server. It is {@code NoQuorum},
      * because no other process holds the lock, and the caller must not skip its work as if one did.
      */
-    private Acquisition withoutValidVotes(Tick now) {
-        String reason = claim.sawReplaced()
+    private Acquisition invalidQuorumResult(Tick now) {
+        String reason = claim.sawReplacedServer()
                 ? "a server of this quorum was replaced"
                 : "the quorum took " + now.mostSince(startedAt) / 1_000_000 + " ms, which is too long for this lease";
         List<NodeFault> all = new ArrayList<>(faults);
@@ -259,7 +259,7 @@ final class Attempt {
 
     private void chooseToken() {
         for (int node = 0; node < votes.length; node++) {
-            token = votes[node] == Vote.GRANTED ? Math.max(token, numbers[node]) : token;
+            token = votes[node] == Vote.GRANTED ? Math.max(token, grantedTokens[node]) : token;
         }
         for (int node = 0; node < votes.length; node++) {
             if (votes[node] == Vote.GRANTED) {
@@ -273,24 +273,24 @@ final class Attempt {
      * granted a greater one cannot store it.
      */
     private void commit(int node) {
-        if (numbers[node] == token) {
+        if (grantedTokens[node] == token) {
             votes[node] = Vote.COMMITTED;
-        } else if (numbers[node] > token) {
-            votes[node] = Vote.NONE;
+        } else if (grantedTokens[node] > token) {
+            votes[node] = Vote.NOT_GRANTED;
         } else {
             votes[node] = Vote.COMMITTING;
-            ask(node, claim.commit(token), engine.now());
+            sendRequest(node, claim.newCommitRequest(token), engine.now());
         }
     }
 
-    private Acquisition refusal(int cast, Tick now) {
-        if (cast < engine.quorum) {
-            return new Acquisition.NoQuorum(cast, engine.quorum, List.copyOf(faults));
+    private Acquisition refusal(int votesCast, Tick now) {
+        if (votesCast < engine.quorum) {
+            return new Acquisition.NoQuorum(votesCast, engine.quorum, List.copyOf(faults));
         }
-        if (heldByOthers == 0) {
+        if (heldByOthersCount == 0) {
             return new Acquisition.Contended(Duration.ZERO);
         }
-        long takeable = watch.untilTakeable(waiter, watchedSince, now);
+        long takeable = watch.nanosUntilAcquirable(waiterId, watchedSince, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
         return refusal(engine, watch, watchedSince, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
@@ -299,24 +299,24 @@ final class Attempt {
     static Optional<Acquisition> refusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
                 watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
-        long kept = watch.keptMillis(from, engine.environment.wallMicros() / 1000);
+        long kept = watch.remainingKeepForMillis(from, engine.environment.wallMicros() / 1000);
         return held.isPresent() || kept == 0 || retryAfter.isZero()
                 ? held
                 : Optional.of(new Acquisition.Kept(Duration.ofMillis(kept)));
     }
 
-    private void refuse(Acquisition why, Tick now) {
+    private void releaseAndRefuse(Acquisition why, Tick now) {
         decided = true;
-        BitSet concerned = new BitSet();
+        BitSet nodesToRelease = new BitSet();
         for (int node = 0; node < votes.length; node++) {
             // A node that refused has no record of this attempt. Any other node may have one, or may get one later.
-            concerned.set(node, votes[node] != Vote.NONE || numbers[node] != 0);
+            nodesToRelease.set(node, votes[node] != Vote.NOT_GRANTED || grantedTokens[node] != 0);
         }
-        claim.release(concerned, 0, Departure.UNREPORTED, "", _ -> {});
+        claim.release(nodesToRelease, 0, Departure.UNREPORTED, "", _ -> {});
         onRefused.accept(why, now.mostSince(startedAt));
     }
 
-    private int votes(Vote kind) {
+    private int countVotes(Vote kind) {
         int count = 0;
         for (Vote vote : votes) {
             count += vote == kind ? 1 : 0;

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The identity and the votes of one acquisition on the Redis nodes. It has an attempt id that is never reused, the
  * sequence number of its last request, and each node's last acknowledgement. It builds the requests, and releases the
  * lock. A successful {@link Attempt} passes it on to the lease. Outside of engine tasks, call only the read-only
- * methods and {@link #reserveAtLeast}.
+ * methods and {@link #setMinReservationMillis}.
  */
 final class Claim {
 
@@ -22,7 +22,7 @@ final class Claim {
     final int slot;
 
     /** The name of the lock's slot on the nodes. */
-    private final String name;
+    private final String slotName;
 
     /**
      * The lease timing for the next request. The lease duration never shrinks, because an application may rely on the
@@ -30,122 +30,122 @@ final class Claim {
      */
     volatile LeaseTiming timing;
 
-    final String id;
-    final Claims claims;
+    final String attemptId;
+    final ClaimRegistry claimRegistry;
     private final Engine engine;
-    private final AtomicLong operation = new AtomicLong();
-    private boolean sawReplaced;
+    private final AtomicLong lastSequenceNumber = new AtomicLong();
+    private boolean sawReplacedServer;
 
     /** The nodes that may have stored this claim, and therefore need its release. */
-    private final BitSet storing = new BitSet(0);
+    private final BitSet possiblyStoredNodes = new BitSet(0);
 
     /** The nodes that did not respond to a request of this claim, and may still execute it at any time. */
-    private final BitSet inDoubt = new BitSet(0);
+    private final BitSet inDoubtNodes = new BitSet(0);
 
     /** The {@code keepFor} duration: how long the nodes refuse the lock after the release. */
-    private long keptMillis;
+    private long keepForMillis;
 
     /** The wall time at which {@code keepFor} ends. */
-    private long keptUntil;
-    private volatile long leastReserveMillis;
+    private long keptUntilWallMillis;
+    private volatile long minReservationMillis;
 
     /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
-    private volatile @Nullable Acknowledgement[] acknowledged;
+    private volatile @Nullable Acknowledgement[] acknowledgements;
 
-    Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing) {
-        this(engine, claims, lock, slot, timing, claims.begin());
+    Claim(Engine engine, ClaimRegistry claimRegistry, Lock lock, int slot, LeaseTiming timing) {
+        this(engine, claimRegistry, lock, slot, timing, claimRegistry.beginAttempt());
     }
 
-    /** Restores the claim that an earlier process saved. See {@link Claims#adopt}. */
-    Claim(Engine engine, Claims claims, Lock lock, SavedLease saved) {
+    /** Restores the claim that an earlier process saved. See {@link ClaimRegistry#adopt}. */
+    Claim(Engine engine, ClaimRegistry claimRegistry, Lock lock, SavedLease saved) {
         this(
                 engine,
-                claims,
+                claimRegistry,
                 lock,
                 saved.slot(),
-                LeaseTiming.of(Duration.ofNanos(saved.lease()), engine.environment.drift()),
-                saved.attempt());
-        operation.set(engine.rules.operationAfter(saved.operation()));
+                LeaseTiming.of(Duration.ofNanos(saved.requestedLeaseNanos()), engine.environment.drift()),
+                saved.attemptId());
+        lastSequenceNumber.set(engine.rules.sequenceNumberAfterResume(saved.lastSequenceNumber()));
         Tick now = engine.now();
-        @Nullable Acknowledgement[] all = new @Nullable Acknowledgement[engine.nodes()];
+        @Nullable Acknowledgement[] all = new @Nullable Acknowledgement[engine.nodeCount()];
         for (int node = 0; node < all.length; node++) {
-            Acknowledgement before = saved.acknowledged().get(node);
-            all[node] = before == null ? null : engine.rules.acknowledgedBefore(before, now);
+            Acknowledgement before = saved.acknowledgements().get(node);
+            all[node] = before == null ? null : engine.rules.restoreAcknowledgement(before, now);
         }
-        acknowledged = all;
-        storing.set(0, all.length);
-        inDoubt.set(0, all.length);
+        acknowledgements = all;
+        possiblyStoredNodes.set(0, all.length);
+        inDoubtNodes.set(0, all.length);
     }
 
-    private Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing, String id) {
+    private Claim(Engine engine, ClaimRegistry claimRegistry, Lock lock, int slot, LeaseTiming timing, String attemptId) {
         this.engine = engine;
-        this.claims = claims;
+        this.claimRegistry = claimRegistry;
         this.lock = lock;
         this.slot = slot;
-        this.name = lock.nameOf(slot);
+        this.slotName = lock.slotName(slot);
         this.timing = timing;
-        this.id = id;
-        this.acknowledged = new @Nullable Acknowledgement[engine.nodes()];
+        this.attemptId = attemptId;
+        this.acknowledgements = new @Nullable Acknowledgement[engine.nodeCount()];
     }
 
-    Request acquire(Request.Witness witness, String waiter, long hint) {
+    Request newAcquireRequest(Request.Witness witness, String waiter, long proposedToken) {
         return new Request.Acquire(
-                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), witness, waiter, hint);
+                slotName, attemptId, lastSequenceNumber.incrementAndGet(), timing.leaseMillis(), lock.entryTtlMillis(), witness, waiter, proposedToken);
     }
 
-    Request renew(Request.Witness witness, long token, long leaseMillis) {
+    Request newRenewRequest(Request.Witness witness, long token, long leaseMillis) {
         long now = engine.environment.wallMicros();
-        long next = operation.updateAndGet(last -> RenewalTime.nextOperation(last, token, now));
-        return new Request.Renew(name, id, next, leaseMillis, lock.keepMillis(), witness, token);
+        long next = lastSequenceNumber.updateAndGet(last -> RenewalTime.nextSequenceNumber(last, token, now));
+        return new Request.Renew(slotName, attemptId, next, leaseMillis, lock.entryTtlMillis(), witness, token);
     }
 
-    Request commit(long token) {
+    Request newCommitRequest(long token) {
         return new Request.Commit(
-                name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
+                slotName, attemptId, lastSequenceNumber.incrementAndGet(), timing.leaseMillis(), lock.entryTtlMillis(), token);
     }
 
     /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */
     void onWriteReply(int node, Tick sent, Reply reply) {
         if (reply instanceof Reply.Unreachable && engine.hasSentSince(node, sent)) {
-            inDoubt.set(node);
-            storing.set(node);
+            inDoubtNodes.set(node);
+            possiblyStoredNodes.set(node);
         } else if (reply instanceof Reply.Granted || reply instanceof Reply.Done || reply.equals(Reply.NoVote.STORED)) {
-            storing.set(node);
+            possiblyStoredNodes.set(node);
         }
     }
 
     /**
      * Records that a node has acknowledged a request. An older acknowledgement never replaces a newer one.
      *
-     * @param asked the timing that the request was sent with
-     * @param first receives the updated acknowledgements before other threads can see them, so that it can save them
+     * @param requestTiming the timing that the request was sent with
+     * @param beforePublish receives the updated acknowledgements before other threads can see them, so that it can save them
      * @return whether another node's acknowledgement was cancelled, because this node reports that its server was
      *     replaced
      */
     boolean acknowledge(
-            int node, Tick sent, Tick received, LeaseTiming asked, Consumer<@Nullable Acknowledgement[]> first) {
+            int node, Tick sent, Tick received, LeaseTiming requestTiming, Consumer<@Nullable Acknowledgement[]> beforePublish) {
         assert engine.inTask();
-        Tick counts = engine.rules.countsFrom(sent, received);
-        Acknowledgement before = acknowledged[node];
-        if (before != null && counts.mostSince(before.since()) <= 0) {
+        Tick validFrom = engine.rules.acknowledgementValidFrom(sent, received);
+        Acknowledgement before = acknowledgements[node];
+        if (before != null && validFrom.mostSince(before.sentAt()) <= 0) {
             return false;
         }
-        @Nullable Acknowledgement[] next = acknowledged.clone();
+        @Nullable Acknowledgement[] next = acknowledgements.clone();
         Voter voter = engine.voter(node).orElse(null);
-        boolean cancels = voter != null && cancelReplaced(voter, next, received);
+        boolean cancels = voter != null && cancelVotesOfReplacedServers(voter, next, received);
         if (voter != null && isReplaced(voter, next, received)) {
-            sawReplaced = true;
+            sawReplacedServer = true;
         } else {
-            next[node] = new Acknowledgement(counts, engine.rules.validity(asked), voter);
+            next[node] = new Acknowledgement(validFrom, engine.rules.acknowledgementValidityNanos(requestTiming), voter);
         }
-        sawReplaced |= cancels;
-        first.accept(next);
-        acknowledged = next;
+        sawReplacedServer |= cancels;
+        beforePublish.accept(next);
+        acknowledgements = next;
         return cancels;
     }
 
     /** Cancels the acknowledgements of servers that the voter shows as replaced. Returns whether there were any. */
-    private boolean cancelReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
+    private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < all.length; node++) {
             if (showsReplaced(voter, voterOf(all[node], now))) {
@@ -169,44 +169,44 @@ final class Claim {
             return false;
         }
         SafetyRules rules = engine.rules;
-        Member recorded = witness.members().at(server.place());
+        Member recorded = witness.members().memberAt(server.place());
         return rules.isReplaced(server.member(), recorded)
                 || (rules.isUnconfirmed(server.member(), recorded, witness.member())
-                        && !rules.isReplaced(witness.member(), server.members().at(witness.place())));
+                        && !rules.isReplaced(witness.member(), server.members().memberAt(witness.place())));
     }
 
     /**
      * The external server that gave this acknowledgement; null if there is none, or if the acknowledgement has expired.
      */
     private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
-        return acknowledgement == null || remaining(acknowledgement, now) <= 0 ? null : acknowledgement.voter();
+        return acknowledgement == null || remainingValidityNanos(acknowledgement, now) <= 0 ? null : acknowledgement.voter();
     }
 
     /** Returns the last acknowledgement of each node. Callers must not modify the array. */
     @Nullable
-    Acknowledgement[] acknowledged() {
-        return acknowledged;
+    Acknowledgement[] acknowledgements() {
+        return acknowledgements;
     }
 
     /** The sequence number of this claim's last request. */
-    long operation() {
-        return operation.get();
+    long lastSequenceNumber() {
+        return lastSequenceNumber.get();
     }
 
     /** Whether a replaced server has acknowledged this claim. */
-    boolean sawReplaced() {
-        return sawReplaced;
+    boolean sawReplacedServer() {
+        return sawReplacedServer;
     }
 
     /**
      * Returns the nanoseconds for which at least {@code needed} nodes' acknowledgements stay valid; 0 or less if too
      * few are valid.
      */
-    long remaining(Tick now, int needed) {
-        @Nullable Acknowledgement[] all = acknowledged;
+    long remainingValidityNanos(Tick now, int needed) {
+        @Nullable Acknowledgement[] all = acknowledgements;
         long[] left = new long[all.length];
         for (int node = 0; node < all.length; node++) {
-            left[node] = remaining(all[node], now);
+            left[node] = remainingValidityNanos(all[node], now);
         }
         Arrays.sort(left);
         return left[left.length - needed];
@@ -216,58 +216,58 @@ final class Claim {
      * Returns the nanoseconds for which this node's acknowledgement stays valid; 0 or less if it is missing or has
      * expired.
      */
-    long remainingOn(int node, Tick now) {
-        return remaining(acknowledged[node], now);
+    long remainingValidityNanosOn(int node, Tick now) {
+        return remainingValidityNanos(acknowledgements[node], now);
     }
 
-    private long remaining(@Nullable Acknowledgement of, Tick now) {
-        return of == null ? Long.MIN_VALUE : of.validity() - engine.rules.heldFor(of.since(), now);
+    private long remainingValidityNanos(@Nullable Acknowledgement of, Tick now) {
+        return of == null ? Long.MIN_VALUE : of.validityNanos() - engine.rules.holderElapsedNanos(of.sentAt(), now);
     }
 
     /**
      * Releases the record that a node reported if it belongs to an ended attempt of this process, and returns whether
-     * it did. See {@link Claims#releaseLeftover}.
+     * it did. See {@link ClaimRegistry#releaseLeftover}.
      */
     boolean releaseLeftover(int node, LockRecord record) {
-        return claims.releaseLeftover(node, lock, slot, record);
+        return claimRegistry.releaseLeftover(node, lock, slot, record);
     }
 
     /** Sets {@code keepFor}: after {@link #release}, the nodes refuse the lock for this long. */
-    void keepAfterwards(long millis) {
-        keptMillis = millis;
-        keptUntil = engine.environment.wallMicros() / 1000 + millis;
+    void setKeepFor(long millis) {
+        keepForMillis = millis;
+        keptUntilWallMillis = engine.environment.wallMicros() / 1000 + millis;
     }
 
     /**
      * Releases the lock on the nodes. {@link ReleaseRetries} repeats the request for any node that may still have the
      * record. The claim counts as released when each node has responded or timed out once.
      *
-     * @param concerned the nodes that may have this claim
+     * @param nodesToRelease the nodes that may have this claim
      * @param token the fencing token, or 0 if the attempt has failed
      * @param successor the holder that may take the lock first, if it waits for it; empty for none
-     * @param decided receives whether a quorum has confirmed the release, as soon as that is certain
+     * @param onDecided receives whether a quorum has confirmed the release, as soon as that is certain
      */
-    void release(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
-        new FirstRelease(concerned, new Release(token, departure, successor), decided).start();
+    void release(BitSet nodesToRelease, long token, Departure departure, String successor, Consumer<Boolean> onDecided) {
+        new InitialReleaseRound(nodesToRelease, new ReleaseRequestFactory(token, departure, successor), onDecided).start();
     }
 
     /**
      * Sets the minimum time for which a release reserves the lock for a successor. Any thread may call it. See
      * {@link Lease#reserveAtLeast}.
      */
-    void reserveAtLeast(long millis) {
-        leastReserveMillis = millis;
+    void setMinReservationMillis(long millis) {
+        minReservationMillis = millis;
     }
 
     /**
      * Runs a task once no later process needs to repeat the release: at once if a quorum has confirmed it, and
      * otherwise after one lease duration.
      */
-    void afterRelease(boolean isConfirmed, Runnable task) {
+    void runWhenReleaseSettled(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
             task.run();
         } else {
-            engine.after(timing.lease(), task);
+            engine.schedule(timing.lease(), task);
         }
     }
 
@@ -275,90 +275,90 @@ final class Claim {
      * Builds the first request and the retries of one release. Retries may retain it for a long time, so it references
      * neither the lease nor the caller.
      */
-    private final class Release {
+    private final class ReleaseRequestFactory {
         private final long token;
         private final Departure departure;
         private final String successor;
         private final Tick startedAt = engine.now();
 
-        Release(long token, Departure departure, String successor) {
+        ReleaseRequestFactory(long token, Departure departure, String successor) {
             this.token = token;
             this.departure = departure;
             this.successor = successor;
         }
 
-        Request first() {
-            return after(0);
+        Request firstRequest() {
+            return requestAfter(0);
         }
 
-        Request again() {
-            return after(engine.now().leastSince(startedAt));
+        Request retryRequest() {
+            return requestAfter(engine.now().leastSince(startedAt));
         }
 
         /**
          * Builds the request for this many nanoseconds after the release began. A late retry must not extend
          * {@code keepFor}, or reserve the lock for an outdated successor.
          */
-        private Request after(long nanos) {
-            long keepFor = keptMillis - nanos / 1_000_000;
+        private Request requestAfter(long nanos) {
+            long keepFor = keepForMillis - nanos / 1_000_000;
             if (keepFor > 0) {
-                return new Request.Keep(name, id, keptUntil, keepFor, token);
+                return new Request.Keep(slotName, attemptId, keptUntilWallMillis, keepFor, token);
             }
             String next = nanos < timing.lease() ? successor : "";
             long reserve = next.isEmpty()
                     ? 0
-                    : Math.min(Math.max(claims.reserveMillis, leastReserveMillis), timing.leaseMillis());
+                    : Math.min(Math.max(claimRegistry.successorReservationMillis, minReservationMillis), timing.leaseMillis());
             return new Request.Release(
-                    name, id, operation.incrementAndGet(), lock.keepMillis(departure), departure, next, reserve, token);
+                    slotName, attemptId, lastSequenceNumber.incrementAndGet(), lock.entryTtlMillis(departure), departure, next, reserve, token);
         }
     }
 
     /**
      * Sends a release once to each node, counts the confirmations, and passes the replies on to {@link ReleaseRetries}.
      */
-    private final class FirstRelease {
+    private final class InitialReleaseRound {
         /** The nodes that have neither responded nor timed out yet. */
-        private final BitSet unheard;
+        private final BitSet pendingNodes;
 
-        private final BitSet confirmed = new BitSet();
-        private final BitSet failed = new BitSet();
-        private final Release release;
-        private final Consumer<Boolean> decided;
+        private final BitSet confirmedNodes = new BitSet();
+        private final BitSet failedNodes = new BitSet();
+        private final ReleaseRequestFactory releaseRequestFactory;
+        private final Consumer<Boolean> onDecided;
         private boolean isDecided;
 
-        FirstRelease(BitSet concerned, Release release, Consumer<Boolean> decided) {
-            this.unheard = (BitSet) concerned.clone();
-            this.release = release;
-            this.decided = decided;
+        InitialReleaseRound(BitSet nodesToRelease, ReleaseRequestFactory releaseRequestFactory, Consumer<Boolean> onDecided) {
+            this.pendingNodes = (BitSet) nodesToRelease.clone();
+            this.releaseRequestFactory = releaseRequestFactory;
+            this.onDecided = onDecided;
         }
 
         void start() {
-            if (unheard.isEmpty()) {
-                claims.released(id, release.departure);
-                decided.accept(false);
+            if (pendingNodes.isEmpty()) {
+                claimRegistry.markReleased(attemptId, releaseRequestFactory.departure);
+                onDecided.accept(false);
             }
-            unheard.stream().forEach(node -> engine.ask(node, release.first(), reply -> onReply(node, reply)));
+            pendingNodes.stream().forEach(node -> engine.send(node, releaseRequestFactory.firstRequest(), reply -> onReply(node, reply)));
         }
 
         private void onReply(int node, Reply reply) {
             switch (reply) {
                 // On a node without this lease, a plain release has nothing to do, but keepFor has not taken effect.
-                case Reply.Gone _ when keptMillis > 0 -> failed.set(node);
-                case Reply.Done _, Reply.Gone _ -> confirmed.set(node);
-                case Reply.NoVote _, Reply.Unreachable _ -> failed.set(node);
+                case Reply.Gone _ when keepForMillis > 0 -> failedNodes.set(node);
+                case Reply.Done _, Reply.Gone _ -> confirmedNodes.set(node);
+                case Reply.NoVote _, Reply.Unreachable _ -> failedNodes.set(node);
                 default -> throw new IllegalStateException("not an answer to a release: " + reply);
             }
-            if (storing.get(node)) {
-                claims.retries(node).add(id, timing, release::again, reply, inDoubt.get(node));
+            if (possiblyStoredNodes.get(node)) {
+                claimRegistry.releaseRetries(node).onFirstReply(attemptId, timing, releaseRequestFactory::retryRequest, reply, inDoubtNodes.get(node));
             }
-            boolean isConfirmed = confirmed.cardinality() >= engine.quorum;
-            if (!isDecided && (isConfirmed || engine.nodes() - failed.cardinality() < engine.quorum)) {
+            boolean isConfirmed = confirmedNodes.cardinality() >= engine.quorum;
+            if (!isDecided && (isConfirmed || engine.nodeCount() - failedNodes.cardinality() < engine.quorum)) {
                 isDecided = true;
-                decided.accept(isConfirmed);
+                onDecided.accept(isConfirmed);
             }
-            unheard.clear(node);
-            if (unheard.isEmpty()) {
-                claims.released(id, release.departure);
+            pendingNodes.clear(node);
+            if (pendingNodes.isEmpty()) {
+                claimRegistry.markReleased(attemptId, releaseRequestFactory.departure);
             }
         }
     }

@@ -18,71 +18,71 @@ import org.jspecify.annotations.Nullable;
 public final class Contender {
 
     /** The wait duration that means no timeout. */
-    public static final Duration FOREVER = Patience.FOREVER;
+    public static final Duration FOREVER = WaitMode.FOREVER;
 
     /**
      * The wait duration that selects a try-lock, which waits only while the holder seems to have crashed. It gives up
      * when the holder renews, and waits at most slightly longer than that holder's lease.
      */
-    public static final Duration WHILE_VANISHED = Patience.WHILE_VANISHED;
+    public static final Duration WHILE_VANISHED = WaitMode.WHILE_VANISHED;
 
     /**
      * The wait duration that selects a try-lock like {@link #WHILE_VANISHED}, but waits only if the holder's lease has
      * already expired by the wall clock. A live holder therefore causes an immediate refusal. If the wall clocks are
      * skewed, the refusal comes with the holder's next renewal or its release.
      */
-    public static final Duration WHILE_OVERDUE = Patience.WHILE_OVERDUE;
+    public static final Duration WHILE_OVERDUE = WaitMode.WHILE_OVERDUE;
 
-    private final Contenders contenders;
+    private final ContenderContext contenderContext;
     private final Lock lock;
     private final Listener listener;
     private final Tick startedAt;
 
     /** One contender for each slot of the lock, in the order in which they start. */
-    private final List<SlotContender> slots;
+    private final List<SlotContender> slotContenders;
 
-    /** Resumes a saved lease if this contender comes from {@link Redlock#resume}. {@link #slots} is then empty. */
-    private final @Nullable Resumption resumption;
+    /** Resumes a saved lease if this contender comes from {@link Redlock#resume}. {@link #slotContenders} is then empty. */
+    private final @Nullable LeaseResumption resumption;
 
-    private volatile boolean staysBehind;
+    private volatile boolean yieldsToOthers;
 
     // Only listener callbacks, which run one at a time, use the fields below.
     private final List<Acquisition> refusals = new ArrayList<>(1);
-    private int started = 1;
-    private @Nullable OfSlot winner;
-    private Optional<Holder> known = Optional.empty();
+    private int startedSlotCount = 1;
+    private @Nullable SlotListener winner;
+    private Optional<Holder> lastReportedHolder = Optional.empty();
 
     /**
      * Creates a contender for all slots of the lock.
      *
      * @param callbacks runs the listener
      */
-    Contender(Contenders contenders, Lock lock, Patience patience, Listener listener, Executor callbacks) {
-        Engine engine = contenders.engine;
-        this.contenders = contenders;
+    Contender(ContenderContext contenderContext, Lock lock, WaitMode waitMode, Listener listener, Executor callbacks) {
+        Engine engine = contenderContext.engine;
+        this.contenderContext = contenderContext;
         this.lock = lock;
         this.listener = listener;
         this.startedAt = engine.now();
         this.resumption = null;
         int holders = lock.holders();
         int first = holders == 1 ? 0 : (int) (engine.environment.random().nextDouble() * holders);
-        Serial notices = new Serial(engine.environment, Long.MAX_VALUE);
-        this.slots = new ArrayList<>(holders);
+        Serial listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
+        this.slotContenders = new ArrayList<>(holders);
         for (int i = 0; i < holders; i++) {
             int slot = (first + i) % holders;
-            slots.add(
-                    new SlotContender(contenders, lock, slot, patience, startedAt, new OfSlot(i), notices, callbacks));
+            slotContenders.add(
+                    new SlotContender(contenderContext, lock, slot, waitMode, startedAt, new SlotListener(i), listenerEvents, callbacks));
         }
     }
 
     /** Creates a contender that only resumes the saved lease of this slot. */
-    Contender(Contenders contenders, Lock lock, int slot, Listener listener) {
-        this.contenders = contenders;
+    Contender(ContenderContext contenderContext, Lock lock, int slot, Listener listener) {
+        this.contenderContext = contenderContext;
         this.lock = lock;
         this.listener = listener;
-        this.startedAt = contenders.engine.now();
-        this.slots = List.of();
-        this.resumption = new Resumption(contenders, lock, slot, listener, contenders.engine.environment.callbacks());
+        this.startedAt = contenderContext.engine.now();
+        this.slotContenders = List.of();
+        this.resumption = new LeaseResumption(contenderContext, lock, slot, listener, contenderContext.engine.environment.callbacks());
     }
 
     /** Starts contending. Call it once. */
@@ -90,10 +90,10 @@ public final class Contender {
         if (resumption != null) {
             resumption.start();
         // A lower-priority waiter makes no first attempt, so no refusal would start the next slot.
-        } else if (staysBehind) {
-            slots.forEach(slot -> slot.start(Duration.ZERO));
+        } else if (yieldsToOthers) {
+            slotContenders.forEach(slot -> slot.start(Duration.ZERO));
         } else {
-            slots.getFirst().start(Duration.ZERO);
+            slotContenders.getFirst().start(Duration.ZERO);
         }
     }
 
@@ -119,13 +119,13 @@ public final class Contender {
     /**
      * Sets the priority and the preference rank like {@link #stand(Standing, int)}.
      *
-     * @param isAsking whether the application is requesting the lock. {@link Redlock#askingWaiter} then finds this
+     * @param isRequestingLock whether the application is requesting the lock. {@link Redlock#findRequestingWaiter} then finds this
      *     contender, as long as its priority is higher than {@link Standing#IDLE}
      * @hidden
      */
-    public void stand(Standing standing, int preference, boolean isAsking) {
-        staysBehind = standing.headStart(preference) > 0;
-        slots.forEach(slot -> slot.stand(standing, preference, isAsking && standing.compareTo(Standing.IDLE) < 0));
+    public void stand(Standing standing, int preference, boolean isRequestingLock) {
+        yieldsToOthers = standing.headStartNanos(preference) > 0;
+        slotContenders.forEach(slot -> slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
     }
 
     /**
@@ -137,7 +137,7 @@ public final class Contender {
      */
     public void start(Duration standDown) {
         if (standDown.isPositive() && resumption == null) {
-            slots.forEach(slot -> slot.start(standDown));
+            slotContenders.forEach(slot -> slot.start(standDown));
         } else {
             start();
         }
@@ -145,7 +145,7 @@ public final class Contender {
 
     /** Stops contending. A lease that was acquired is released. */
     public void withdraw() {
-        slots.forEach(SlotContender::withdraw);
+        slotContenders.forEach(SlotContender::withdraw);
         if (resumption != null) {
             resumption.withdraw();
         }
@@ -157,9 +157,9 @@ public final class Contender {
      * a lease that the caller has not received yet.
      */
     public Optional<Holder> holder() {
-        return slots.stream()
+        return slotContenders.stream()
                 .flatMap(slot -> slot.holder().stream())
-                .filter(holder -> !holder.pod().equals(contenders.claims.holder))
+                .filter(holder -> !holder.pod().equals(contenderContext.claimRegistry.holderName))
                 .findFirst();
     }
 
@@ -170,12 +170,12 @@ public final class Contender {
      * @hidden
      */
     public boolean isTakeable() {
-        return slots.stream().anyMatch(SlotContender::isTakeable);
+        return slotContenders.stream().anyMatch(SlotContender::isAcquirable);
     }
 
     private void finish(Acquisition result) {
-        Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : contenders.engine.now();
-        contenders.observer.contended(lock.name(), result, at.mostSince(startedAt));
+        Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : contenderContext.engine.now();
+        contenderContext.observer.contended(lock.name(), result, at.mostSince(startedAt));
         listener.onResult(result);
     }
 
@@ -190,11 +190,11 @@ public final class Contender {
     }
 
     /** Combines the events of one slot's contender with those of the others. The first slot that is acquired wins. */
-    private final class OfSlot implements Listener {
-        private final int position;
+    private final class SlotListener implements Listener {
+        private final int startIndex;
 
-        OfSlot(int position) {
-            this.position = position;
+        SlotListener(int startIndex) {
+            this.startIndex = startIndex;
         }
 
         @Override
@@ -204,17 +204,17 @@ public final class Contender {
             }
             if (result instanceof Acquisition.Acquired) {
                 winner = this;
-                for (int i = 0; i < slots.size(); i++) {
-                    if (i != position) {
-                        slots.get(i).withdraw();
+                for (int i = 0; i < slotContenders.size(); i++) {
+                    if (i != startIndex) {
+                        slotContenders.get(i).withdraw();
                     }
                 }
                 finish(result);
                 return;
             }
             refusals.add(result);
-            startNext();
-            if (refusals.size() == slots.size()) {
+            startNextSlot();
+            if (refusals.size() == slotContenders.size()) {
                 finish(refusals.stream()
                         .min(Comparator.comparing(Contender::retryAfter))
                         .orElseThrow());
@@ -231,24 +231,24 @@ public final class Contender {
         @Override
         public void onRefusal(Acquisition refusal) {
             if (winner == null) {
-                startNext();
+                startNextSlot();
                 listener.onRefusal(refusal);
             }
         }
 
         @Override
         public void onHolder(Optional<Holder> holder) {
-            Optional<Holder> now = holder();
-            if (winner == null && !now.equals(known)) {
-                known = now;
-                listener.onHolder(now);
+            Optional<Holder> current = holder();
+            if (winner == null && !current.equals(lastReportedHolder)) {
+                lastReportedHolder = current;
+                listener.onHolder(current);
             }
         }
 
-        private void startNext() {
-            if (position == started - 1 && started < slots.size()) {
-                slots.get(started).start(Duration.ZERO);
-                started++;
+        private void startNextSlot() {
+            if (startIndex == startedSlotCount - 1 && startedSlotCount < slotContenders.size()) {
+                slotContenders.get(startedSlotCount).start(Duration.ZERO);
+                startedSlotCount++;
             }
         }
     }

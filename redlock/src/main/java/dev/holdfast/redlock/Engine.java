@@ -23,78 +23,78 @@ import java.util.stream.IntStream;
  */
 final class Engine {
 
-    final Duration longestLease;
+    final Duration maxLeaseDuration;
     final Environment environment;
     final SafetyRules rules;
     final int quorum;
     /** Tracks which server is behind each node's address; empty unless the nodes are external. */
-    final Optional<Servers> servers;
+    final Optional<ExternalServerTracker> servers;
 
     final ValidityLimit validityLimit = new ValidityLimit();
 
-    final ProcessEnd processEnd = new ProcessEnd();
-    final Retries retries = new Retries();
-    final SharedRounds rounds;
+    final ProcessExitDeadline processExitDeadline = new ProcessExitDeadline();
+    final RenewalRetries retries = new RenewalRetries();
+    final RequestBatcher batcher;
 
     private final List<LockNode> nodes;
-    private final Answers answers;
+    private final ReplyObserver replyObserver;
     private final Serial tasks;
 
     /** Whether a flush is already scheduled. That flush also sends the requests that are queued before it runs. */
-    private volatile boolean flushIsDue;
+    private volatile boolean isFlushScheduled;
 
     // Set once, before the first task.
-    private IntConsumer onDoubt = _ -> {};
-    private Runnable onEnd = () -> {};
+    private IntConsumer onNodeStatusSuspect = _ -> {};
+    private Runnable onClose = () -> {};
 
     // Only engine tasks use the fields below.
     private boolean closed;
-    private long largestNumber;
-    private final Congestion congestion;
+    private long greatestSeenToken;
+    private final CongestionMonitor congestionMonitor;
 
-    Engine(List<LockNode> nodes, Duration longestLease, Environment environment, SafetyRules rules, Answers answers) {
+    Engine(List<LockNode> nodes, Duration maxLeaseDuration, Environment environment, SafetyRules rules, ReplyObserver replyObserver) {
         this.nodes = List.copyOf(nodes);
-        this.longestLease = longestLease;
+        this.maxLeaseDuration = maxLeaseDuration;
         this.environment = environment;
         this.rules = rules;
-        this.answers = answers;
+        this.replyObserver = replyObserver;
         this.quorum = rules.quorum(nodes.size());
         this.servers = nodes.stream().allMatch(ExternalNode.class::isInstance)
-                ? Optional.of(new Servers(rules, nodes.size(), longestLease.toNanos()))
+                ? Optional.of(new ExternalServerTracker(rules, nodes.size(), maxLeaseDuration.toNanos()))
                 : Optional.empty();
-        this.congestion = new Congestion(nodes.size(), quorum, environment.now());
+        this.congestionMonitor = new CongestionMonitor(nodes.size(), quorum, environment.now());
         this.tasks = new Serial(environment);
-        this.rounds = new SharedRounds(environment, tasks);
+        this.batcher = new RequestBatcher(environment, tasks);
     }
 
     /** Receives each reply with its response time in nanoseconds, on the thread that read it. */
     @FunctionalInterface
-    interface Answers {
-        void answered(int node, Request request, Reply reply, long took);
+    interface ReplyObserver {
+        void onReply(int node, Request request, Reply reply, long responseNanos);
     }
 
     /**
      * Sets the handler that receives the index of a node whose status may have changed, for example after a reply
      * without a vote.
      */
-    void onDoubt(IntConsumer task) {
-        onDoubt = task;
+    void onNodeStatusSuspect(IntConsumer task) {
+        onNodeStatusSuspect = task;
     }
 
     /** Sets the handler that runs when the engine closes. */
-    void onEnd(Runnable task) {
-        onEnd = task;
+    void onClose(Runnable task) {
+        onClose = task;
     }
 
     // Any thread may call these methods.
 
-    int nodes() {
+    int nodeCount() {
         return nodes.size();
     }
 
     BitSet allNodes() {
         BitSet all = new BitSet();
-        all.set(0, nodes());
+        all.set(0, nodeCount());
         return all;
     }
 
@@ -116,10 +116,10 @@ final class Engine {
     }
 
     /** Validates the lock's lease duration and returns its timing. See {@link Redlock#check}. */
-    LeaseTiming timing(Lock lock) {
-        if (lock.leaseDuration().compareTo(longestLease) > 0) {
+    LeaseTiming validatedTiming(Lock lock) {
+        if (lock.leaseDuration().compareTo(maxLeaseDuration) > 0) {
             throw new IllegalArgumentException("leaseDuration " + lock.leaseDuration() + " of lock " + lock.name()
-                    + " is above the node set's maxLeaseDuration " + longestLease
+                    + " is above the node set's maxLeaseDuration " + maxLeaseDuration
                     + "; shorten leaseDuration, and renew the lease for as long as you need the lock");
         }
         return LeaseTiming.of(lock.leaseDuration(), environment.drift());
@@ -134,7 +134,7 @@ final class Engine {
             try {
                 task.run();
             } catch (RuntimeException | Error bug) {
-                end(); // The engine's state is unknown. Other processes wait until its leases expire.
+                closeNow(); // The engine's state is unknown. Other processes wait until its leases expire.
                 throw bug;
             }
         });
@@ -142,7 +142,7 @@ final class Engine {
     }
 
     /** Runs a task whenever the connection to a node is lost or established. */
-    void onConnection(int node, Runnable task) {
+    void onConnectionChange(int node, Runnable task) {
         nodes.get(node).observe(() -> run(task));
     }
 
@@ -152,17 +152,17 @@ final class Engine {
     }
 
     void close() {
-        run(this::end);
+        run(this::closeNow);
     }
 
     // Only engine tasks call the methods below.
 
-    private void end() {
+    private void closeNow() {
         if (!closed) {
             closed = true;
-            outside(() -> nodes.forEach(LockNode::close));
-            servers.ifPresent(all -> IntStream.range(0, nodes()).forEach(all::letGo));
-            onEnd.run();
+            runAfterTask(() -> nodes.forEach(LockNode::close));
+            servers.ifPresent(all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
+            onClose.run();
         }
     }
 
@@ -173,20 +173,20 @@ final class Engine {
 
     /**
      * Runs code after the current task, outside of the task queue. The code must not block. See
-     * {@link Serial#afterwards}.
+     * {@link Serial#deferredActions}.
      */
-    void outside(Runnable next) {
+    void runAfterTask(Runnable next) {
         assert inTask();
         tasks.afterwards(next);
     }
 
     /** Runs callers' code on the callback executor, after the current task. */
-    void callBack(Runnable code) {
-        outside(() -> environment.callbacks().execute(code));
+    void runCallback(Runnable code) {
+        runAfterTask(() -> environment.callbacks().execute(code));
     }
 
     /** Schedules an engine task. It does not run if an earlier task cancels the timer or closes the engine. */
-    Environment.Timer after(long nanos, Runnable task) {
+    Environment.Timer schedule(long nanos, Runnable task) {
         assert inTask();
         boolean[] cancelled = {false};
         Environment.Timer timer = environment.after(
@@ -203,79 +203,79 @@ final class Engine {
     }
 
     /** Sends a request to a node. The reply arrives exactly once, in a separate task. */
-    void ask(int node, Request request, Consumer<Reply> onReply) {
+    void send(int node, Request request, Consumer<Reply> onReply) {
         if (isClosed()) { // Fail here, or a release could still reach some nodes together with requests queued earlier.
             run(() -> onReply.accept(new Reply.Unreachable("closed")));
             return;
         }
         if (servers.isPresent()) {
-            askExternal(servers.get(), node, request, onReply);
+            sendExternal(servers.get(), node, request, onReply);
             return;
         }
         Tick sent = now();
-        congestion.onRequest(node, sent);
+        congestionMonitor.onRequest(node, sent);
         nodes.get(node).send(request, reply -> {
             Tick received = now();
-            long took = received.mostSince(sent);
-            answers.answered(node, request, reply, took);
+            long responseNanos = received.mostSince(sent);
+            replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
-                congestion.onReply(node, reply, took, received);
+                congestionMonitor.onReply(node, reply, responseNanos, received);
                 deliver(node, reply, onReply);
             });
         });
         flushLater();
     }
 
-    private void askExternal(Servers all, int node, Request request, Consumer<Reply> onReply) {
-        if (all.holdBack(node, () -> ask(node, request, onReply))) {
-            onDoubt.accept(node); // Triggers the first probe if the engine has not been started.
+    private void sendExternal(ExternalServerTracker all, int node, Request request, Consumer<Reply> onReply) {
+        if (all.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
+            onNodeStatusSuspect.accept(node); // Triggers the first probe if the engine has not been started.
             return;
         }
         Tick sent = now();
-        boolean isVote = isVote(request);
-        String objection = isVote ? all.objection(node, sent) : "";
-        if (!objection.isEmpty()) {
-            Reply refusal = new Reply.NoVote(objection);
-            outside(() -> answers.answered(node, request, refusal, 0));
+        boolean isVote = isVoteRequest(request);
+        String noVoteReason = isVote ? all.noVoteReason(node, sent) : "";
+        if (!noVoteReason.isEmpty()) {
+            Reply refusal = new Reply.NoVote(noVoteReason);
+            runAfterTask(() -> replyObserver.onReply(node, request, refusal, 0));
             run(() -> deliver(node, refusal, onReply));
             return;
         }
-        congestion.onRequest(node, sent);
+        congestionMonitor.onRequest(node, sent);
         external(node).vote(request, (reply, voter) -> {
             Tick received = now();
-            long took = received.mostSince(sent);
-            answers.answered(node, request, reply, took);
+            long responseNanos = received.mostSince(sent);
+            replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
-                congestion.onReply(node, reply, took, received);
-                boolean counts = voter.map(all::voted).orElse(true) || !isVote;
+                congestionMonitor.onReply(node, reply, responseNanos, received);
+                boolean counts = voter.map(all::recordVoterAndCheck).orElse(true) || !isVote;
                 // Unreachable instead of NoVote, because the server has executed the request and needs a release.
                 deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
-                        && !voter.get().members().equals(all.sights().at(node).members())) {
-                    onDoubt.accept(node);
+                        && !voter.get().members().equals(all.probeResults().probeResultAt(node).members())) {
+                    onNodeStatusSuspect.accept(node);
                 }
             });
         });
         flushLater();
     }
 
-    /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link Congestion#delay}. */
-    long congestion() {
-        return congestion.delay(now());
+    /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link CongestionMonitor#quorumDelayNanos}. */
+    long congestionDelayNanos() {
+        return congestionMonitor.quorumDelayNanos(now());
     }
 
-    /** Whether the node has stopped responding. See {@link Congestion#isFailing}. */
+    /** Whether the node has stopped responding. See {@link CongestionMonitor#isFailing}. */
     boolean isFailing(int node) {
-        return congestion.isFailing(node, now());
+        return congestionMonitor.isFailing(node, now());
     }
 
-    /** How many nodes are unresponsive or have recently failed. See {@link Congestion#failedLately}. */
-    long failedLately() {
-        return congestion.failedLately(now());
+    /** How many nodes are unresponsive or have recently failed. See {@link CongestionMonitor#countRecentlyFailedNodes}. */
+    long countRecentlyFailedNodes() {
+        return congestionMonitor.countRecentlyFailedNodes(now());
     }
 
     /** Whether the reply to this request counts towards a quorum that a lease or a waiter relies on. */
-    private static boolean isVote(Request request) {
+    private static boolean isVoteRequest(Request request) {
         return request instanceof Request.Acquire
                 || request instanceof Request.Renew
                 || request instanceof Request.Commit
@@ -285,26 +285,26 @@ final class Engine {
 
     /** The server that sent the reply which the current task delivers; empty unless the nodes are external. */
     Optional<Voter> voter(int node) {
-        return servers.isPresent() ? servers.get().voter(node) : Optional.empty();
+        return servers.isPresent() ? servers.get().lastVoter(node) : Optional.empty();
     }
 
     /** Probes an external node's status. The response arrives in a separate task, unless the engine is closed. */
-    void look(int node, Look look, Consumer<Sight> onSight) {
+    void probe(int node, Look look, Consumer<Sight> onResult) {
         Tick sent = now();
-        outside(() -> external(node).look(look, sight -> {
-            answers.answered(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
+        runAfterTask(() -> external(node).look(look, sight -> {
+            replyObserver.onReply(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
             run(() -> {
                 if (!closed) {
-                    saw(sight.max());
-                    onSight.accept(sight);
+                    recordSeenToken(sight.greatestToken());
+                    onResult.accept(sight);
                 }
             });
         }));
     }
 
     /** Applies a membership change to an external node, and runs a task if the change took effect. */
-    void change(int node, Change change, Runnable onChanged) {
-        outside(() -> external(node).change(change, changed -> {
+    void applyMembershipChange(int node, Change change, Runnable onChanged) {
+        runAfterTask(() -> external(node).change(change, changed -> {
             if (changed) {
                 run(onChanged);
             }
@@ -315,26 +315,26 @@ final class Engine {
         return (ExternalNode) nodes.get(node);
     }
 
-    Subscription subscribe(int node, String lock, Runnable look, Consumer<Reply.Observed> onChange) {
+    Subscription subscribe(int node, String lock, Runnable onPossiblyMissed, Consumer<Reply.Observed> onChange) {
         flushLater();
         return nodes.get(node)
                 .subscribe(
                         lock,
-                        () -> run(look),
+                        () -> run(onPossiblyMissed),
                         change -> run(() -> {
                             // Ignore a node whose votes do not count, or each of its changes would trigger an attempt.
                             if (servers.isEmpty()
-                                    || servers.get().objection(node, now()).isEmpty()) {
+                                    || servers.get().noVoteReason(node, now()).isEmpty()) {
                                 onChange.accept(change);
                             }
                         }));
     }
 
     private void flushLater() {
-        if (!flushIsDue) {
-            flushIsDue = true;
-            outside(() -> {
-                flushIsDue = false; // Reset first, because requests queued from now on need another flush.
+        if (!isFlushScheduled) {
+            isFlushScheduled = true;
+            runAfterTask(() -> {
+                isFlushScheduled = false; // Reset first, because requests queued from now on need another flush.
                 nodes.forEach(LockNode::flush);
             });
         }
@@ -342,29 +342,29 @@ final class Engine {
 
     private void deliver(int node, Reply reply, Consumer<Reply> onReply) {
         switch (reply) {
-            case Reply.Granted granted -> saw(granted.number());
-            case Reply.Held held -> saw(held.number());
-            case Reply.Observed observed -> saw(observed.number());
-            case Reply.Overtaken overtaken -> saw(overtaken.number());
-            case Reply.Admitted admitted -> saw(admitted.max());
-            case Reply.NoVote _, Reply.Unreachable _ -> onDoubt.accept(node);
+            case Reply.Granted granted -> recordSeenToken(granted.number());
+            case Reply.Held held -> recordSeenToken(held.number());
+            case Reply.Observed observed -> recordSeenToken(observed.number());
+            case Reply.Overtaken overtaken -> recordSeenToken(overtaken.number());
+            case Reply.Admitted admitted -> recordSeenToken(admitted.max());
+            case Reply.NoVote _, Reply.Unreachable _ -> onNodeStatusSuspect.accept(node);
             case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
         }
         onReply.accept(reply);
     }
 
-    private void saw(long number) {
+    private void recordSeenToken(long number) {
         assert inTask();
-        largestNumber = Math.max(largestNumber, number);
+        greatestSeenToken = Math.max(greatestSeenToken, number);
     }
 
     /**
      * Returns the fencing token that a new attempt proposes to all nodes. It exceeds every token seen in any reply so
      * far.
      */
-    long newHint() {
-        long hint = rules.hint(largestNumber, environment.wallMicros());
-        saw(hint);
+    long nextProposedToken() {
+        long hint = rules.proposedToken(greatestSeenToken, environment.wallMicros());
+        recordSeenToken(hint);
         return hint;
     }
 }

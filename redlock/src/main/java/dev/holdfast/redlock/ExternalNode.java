@@ -53,7 +53,7 @@ public interface ExternalNode extends LockNode {
 
         /** This server's own membership entry, which the other servers must also record. */
         Member member() {
-            Member own = members.at(place);
+            Member own = members.memberAt(place);
             return own.generation().equals(generation) ? own : Member.UNRECORDED;
         }
     }
@@ -122,7 +122,7 @@ public interface ExternalNode extends LockNode {
         }
 
         /** The greatest fencing token that the server has stored, or 0 if it reported none. */
-        long max() {
+        long greatestToken() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.max();
                 case Reply.Forgotten loss -> loss.max();

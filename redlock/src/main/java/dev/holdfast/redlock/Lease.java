@@ -28,21 +28,21 @@ public final class Lease implements AutoCloseable {
      * Completes when a hand-over has begun and all validity granted to the application has expired, or the lease has
      * ended.
      */
-    private final CompletableFuture<Void> promisesKept = new CompletableFuture<>();
+    private final CompletableFuture<Void> grantedValidityExpired = new CompletableFuture<>();
 
     // Only engine tasks use the fields below.
-    private final LeaseRenewal renewal;
+    private final LeaseRenewer renewal;
     private Consumer<LeaseEvent> listener = _ -> {};
 
     /** Whether the caller has received this lease, which it has not during {@code lockDelay}. */
-    private boolean reported;
+    private boolean isDeliveredToCaller;
 
     Lease(Engine engine, RedlockObserver observer, LeaseState state, RecordWatch watch) {
         this.engine = engine;
         this.observer = observer;
         this.claim = state.claim;
         this.state = state;
-        this.renewal = new LeaseRenewal(engine, state, watch, new RenewalOwner());
+        this.renewal = new LeaseRenewer(engine, state, watch, new RenewerListener());
     }
 
     /** The lock's name. */
@@ -99,7 +99,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public Duration promise(Duration atMost) {
-        return state.promise(atMost);
+        return state.grantValidity(atMost);
     }
 
     /**
@@ -110,7 +110,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public boolean promiseAll(Duration time) {
-        return state.promiseAll(engine.now().plus(NANOSECONDS.convert(time)));
+        return state.grantBeyondLease(engine.now().plus(NANOSECONDS.convert(time)));
     }
 
     /**
@@ -122,9 +122,9 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Void> stopPromising() {
-        state.stopPromising();
+        state.stopExtendingValidity();
         engine.run(renewal::onHandOver);
-        return promisesKept.copy();
+        return grantedValidityExpired.copy();
     }
 
     /**
@@ -135,7 +135,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public void prolong(Duration atMost) {
-        state.prolong(atMost);
+        state.extendGrantedValidity(atMost);
     }
 
     /**
@@ -145,7 +145,7 @@ public final class Lease implements AutoCloseable {
      */
     public Duration untilRenewal() {
         LeaseTiming timing = state.timing;
-        long age = timing.validity() - state.acknowledgedFor(engine.now());
+        long age = timing.validity() - state.acknowledgedValidityNanos(engine.now());
         return Duration.ofNanos(Math.max(0, timing.renewEvery() - age));
     }
 
@@ -155,7 +155,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public Duration promisedFor() {
-        return Duration.ofNanos(Math.max(0, state.promiseLeft(engine.now())));
+        return Duration.ofNanos(Math.max(0, state.remainingGrantNanos(engine.now())));
     }
 
     /**
@@ -163,8 +163,8 @@ public final class Lease implements AutoCloseable {
      *
      * @hidden
      */
-    public boolean hasPromised() {
-        return state.hasPromised();
+    public boolean hasGrantedValidity() {
+        return state.hasGrantedValidity();
     }
 
     /**
@@ -174,7 +174,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public boolean isPromising() {
-        return state.isPromising();
+        return state.canExtendValidity();
     }
 
     /**
@@ -192,7 +192,7 @@ public final class Lease implements AutoCloseable {
             throw new IllegalArgumentException(
                     "the note has " + note.length() + " characters; use " + SavedLeases.LONGEST_NOTE + " at most");
         }
-        claim.claims.engineLeases().ifPresent(leases -> state.save(leases, note, () -> renew(leaseDuration())));
+        claim.claimRegistry.leaseStore().ifPresent(leases -> state.save(leases, note, () -> renew(leaseDuration())));
     }
 
     /**
@@ -214,7 +214,7 @@ public final class Lease implements AutoCloseable {
     public int acknowledgedBy() {
         Tick now = engine.now();
         return (int) engine.allNodes().stream()
-                .filter(node -> claim.remainingOn(node, now) > 0)
+                .filter(node -> claim.remainingValidityNanosOn(node, now) > 0)
                 .count();
     }
 
@@ -225,9 +225,9 @@ public final class Lease implements AutoCloseable {
      * @throws IllegalArgumentException if the duration does not fit the node set. The message says what to change
      */
     public CompletableFuture<Renewal> renew(Duration leaseDuration) {
-        LeaseTiming asked = engine.timing(Lock.key(lock(), leaseDuration));
+        LeaseTiming requestedTiming = engine.validatedTiming(Lock.key(lock(), leaseDuration));
         CompletableFuture<Renewal> result = new CompletableFuture<>();
-        engine.run(() -> renewal.renewNow(asked, outcome -> engine.callBack(() -> result.complete(outcome))));
+        engine.run(() -> renewal.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
         return result;
     }
 
@@ -271,12 +271,12 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public void reserveAtLeast(Duration time) {
-        claim.reserveAtLeast(time.toMillis());
+        claim.setMinReservationMillis(time.toMillis());
     }
 
-    private CompletableFuture<Boolean> release(String successor, Departure departure, long keptMillis) {
+    private CompletableFuture<Boolean> release(String successor, Departure departure, long keepForMillis) {
         CompletableFuture<Boolean> decided = new CompletableFuture<>();
-        release(successor, departure, keptMillis, done -> engine.callBack(() -> decided.complete(done)));
+        release(successor, departure, keepForMillis, done -> engine.runCallback(() -> decided.complete(done)));
         return decided;
     }
 
@@ -296,21 +296,21 @@ public final class Lease implements AutoCloseable {
      *
      * @param decided receives, in an engine task, whether the lock was held and a quorum has confirmed the release
      */
-    private void release(String successor, Departure departure, long keptMillis, Consumer<Boolean> decided) {
+    private void release(String successor, Departure departure, long keepForMillis, Consumer<Boolean> decided) {
         Tick now = engine.now();
         // After the lease has expired, another process may already hold the lock, so this counts as a loss.
-        Ending how = state.remaining(now) > 0 ? Ending.RELEASED : Ending.LOST;
-        long kept = how == Ending.RELEASED ? keptMillis : 0;
-        if (state.end(how, kept)) {
-            boolean late = how == Ending.LOST && departure == Departure.IN_ORDER;
+        Ending ending = state.remainingNanos(now) > 0 ? Ending.RELEASED : Ending.LOST;
+        long kept = ending == Ending.RELEASED ? keepForMillis : 0;
+        if (state.end(ending, kept)) {
+            boolean late = ending == Ending.LOST && departure == Departure.IN_ORDER;
             engine.run(() -> {
-                onEnded(how, now);
-                claim.keepAfterwards(kept);
+                onEnded(ending, now);
+                claim.setKeepFor(kept);
                 releaseOnNodes(late ? Departure.VANISHED : departure, successor, isConfirmed -> {
                     if (kept > 0) {
                         state.eraseAfterRelease(isConfirmed);
                     }
-                    decided.accept(isConfirmed && how == Ending.RELEASED);
+                    decided.accept(isConfirmed && ending == Ending.RELEASED);
                 });
             });
         } else {
@@ -323,29 +323,29 @@ public final class Lease implements AutoCloseable {
      * limit.
      */
     public void limit(Optional<Duration> bound) {
-        state.limit(bound);
+        state.setMaxHold(bound);
         engine.run(renewal::reschedule);
     }
 
     // The methods below run in engine tasks.
 
-    /** Starts the automatic renewals. {@code maxHold} starts only with {@link #report}. */
-    void keep(Consumer<LeaseEvent> events) {
+    /** Starts the automatic renewals. {@code maxHold} starts only with {@link #markDeliveredToCaller}. */
+    void startRenewing(Consumer<LeaseEvent> events) {
         listener = events;
         renewal.start();
     }
 
     /** Starts the automatic renewals of a resumed lease, beginning with an immediate one. */
-    void keepAgain(Consumer<LeaseEvent> events) {
+    void startRenewingResumed(Consumer<LeaseEvent> events) {
         listener = events;
-        reported = true;
+        isDeliveredToCaller = true;
         renewal.startResumed();
     }
 
     /** Marks the lease as delivered to the caller, which starts {@code maxHold}. */
-    void report() {
-        reported = true;
-        state.holdFrom(engine.now());
+    void markDeliveredToCaller() {
+        isDeliveredToCaller = true;
+        state.startMaxHoldAt(engine.now());
         renewal.reschedule();
     }
 
@@ -354,72 +354,72 @@ public final class Lease implements AutoCloseable {
     }
 
     /** Counts an acknowledgement that arrives after its attempt was decided. */
-    void acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
-        renewal.acknowledge(node, sent, now, asked);
+    void acknowledge(int node, Tick sent, Tick now, LeaseTiming requestedTiming) {
+        renewal.acknowledge(node, sent, now, requestedTiming);
     }
 
     /**
      * Ends the lease as lost or overdue. The release on the nodes follows when the validity granted to the application
      * has expired.
      */
-    void lose() {
-        Ending how = renewal.isToBeRenewed() ? Ending.LOST : Ending.OVERDUE;
-        if (state.end(how, 0)) {
-            onEnded(how, engine.now());
-            releaseWhenPromisesAreKept();
+    void endAsLost() {
+        Ending ending = renewal.shouldRenew() ? Ending.LOST : Ending.OVERDUE;
+        if (state.end(ending, 0)) {
+            onEnded(ending, engine.now());
+            releaseAfterGrantedValidity();
         }
     }
 
-    private void releaseWhenPromisesAreKept() {
-        long promiseLeft = state.promiseLeft(engine.now());
-        if (promiseLeft > 0) {
-            engine.after(promiseLeft, this::releaseWhenPromisesAreKept);
+    private void releaseAfterGrantedValidity() {
+        long remainingGrantNanos = state.remainingGrantNanos(engine.now());
+        if (remainingGrantNanos > 0) {
+            engine.schedule(remainingGrantNanos, this::releaseAfterGrantedValidity);
         } else {
-            releaseOnNodes(reported ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
+            releaseOnNodes(isDeliveredToCaller ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
         }
     }
 
     private void releaseOnNodes(Departure departure, String successor, Consumer<Boolean> decided) {
-        if (state.isLeftBehind()) {
-            claim.claims.leaveBehind(claim.id);
+        if (state.isLeftToNextProcess()) {
+            claim.claimRegistry.leaveToNextProcess(claim.attemptId);
             decided.accept(false);
         } else {
             claim.release(engine.allNodes(), state.token, departure, successor, decided);
         }
     }
 
-    private void onEnded(Ending how, Tick at) {
+    private void onEnded(Ending ending, Tick at) {
         renewal.stop();
-        if (reported) {
-            long held = at.mostSince(heldSince()) + Math.min(state.remaining(at), 0);
-            engine.outside(() -> observer.ended(lock(), how, held));
+        if (isDeliveredToCaller) {
+            long held = at.mostSince(heldSince()) + Math.min(state.remainingNanos(at), 0);
+            engine.runAfterTask(() -> observer.ended(lock(), ending, held));
         }
-        listener.accept(new LeaseEvent.Ended(how));
-        engine.callBack(() -> {
-            ended.complete(how);
-            promisesKept.complete(null);
+        listener.accept(new LeaseEvent.Ended(ending));
+        engine.runCallback(() -> {
+            ended.complete(ending);
+            grantedValidityExpired.complete(null);
         });
     }
 
-    private final class RenewalOwner implements LeaseRenewal.Owner {
+    private final class RenewerListener implements LeaseRenewer.Listener {
         @Override
         public void onEvent(LeaseEvent event) {
             listener.accept(event);
         }
 
         @Override
-        public void onRound(Renewal outcome, long tookNanos) {
-            engine.outside(() -> observer.renewed(lock(), outcome, tookNanos));
+        public void onRenewalDecided(Renewal outcome, long tookNanos) {
+            engine.runAfterTask(() -> observer.renewed(lock(), outcome, tookNanos));
         }
 
         @Override
-        public void onPromisesEnded() {
-            engine.callBack(() -> promisesKept.complete(null));
+        public void onGrantedValidityExpired() {
+            engine.runCallback(() -> grantedValidityExpired.complete(null));
         }
 
         @Override
-        public void onLapsed() {
-            lose();
+        public void onLeaseExpired() {
+            endAsLost();
         }
     }
 

@@ -33,54 +33,54 @@ final class LeaseFile {
      * The format version. Increment it with each change of this layout or of {@link SavedLease}. Files of any other
      * version are ignored.
      */
-    static final int VERSION = 1;
+    static final int FORMAT_VERSION = 1;
 
     /**
      * The maximum file size. All keys of a sidecar fit with the longest note, and two such files fit into the sidecar's
      * volume.
      */
-    static final int LARGEST = 6 << 20;
+    static final int MAX_FILE_BYTES = 6 << 20;
 
-    static final int CLOCKS_BYTES = 32;
+    static final int CLOCK_ID_BYTES = 32;
 
     private static final long MAGIC = 0x484f4c4446415354L;
-    private static final int VERSION_AT = 8;
-    private static final int MARKER_AT = 12;
-    private static final int CLOCKS_AT = 20;
+    private static final int HEADER_VERSION_OFFSET = 8;
+    private static final int HEADER_MARKER_OFFSET = 12;
+    private static final int HEADER_CLOCK_ID_OFFSET = 20;
 
-    private static final int CHECKSUM_AT = 8;
-    private static final int LENGTH_AT = 12;
-    private static final int RECORD_AT = 16;
-    private static final int WRITE_AT = 24;
-    private static final int BYTES_AT = 32;
+    private static final int CELL_CHECKSUM_OFFSET = 8;
+    private static final int CELL_LENGTH_OFFSET = 12;
+    private static final int CELL_RECORD_ID_OFFSET = 16;
+    private static final int CELL_WRITE_NUMBER_OFFSET = 24;
+    private static final int CELL_PAYLOAD_OFFSET = 32;
 
-    private static final int UNIT = 128;
-    private static final int FIRST_SIZE = 4 << 10;
+    private static final int CELL_ALIGNMENT_BYTES = 128;
+    private static final int INITIAL_FILE_BYTES = 4 << 10;
 
     /**
      * The most by which the file grows at once. The caller blocks meanwhile, and this amount takes a fraction of a
      * millisecond.
      */
-    private static final int LARGEST_STEP = 128 << 10;
+    private static final int MAX_GROWTH_BYTES = 128 << 10;
 
-    private final Memory memory;
+    private final Storage storage;
 
     /** The random value with which each valid cell of this file begins. */
-    private final long marker;
-    private final Consumer<String> problems;
+    private final long cellMarker;
+    private final Consumer<String> warningLog;
     private final CRC32C checksum = new CRC32C();
 
     /** The offsets of the free cells, by cell size. No list is empty. */
-    private final TreeMap<Integer, Deque<Integer>> free = new TreeMap<>();
+    private final TreeMap<Integer, Deque<Integer>> freeCellsBySize = new TreeMap<>();
 
     private ByteBuffer content;
-    private int end = UNIT;
-    private long writes;
-    private boolean wasFull;
+    private int endOffset = CELL_ALIGNMENT_BYTES;
+    private long writeCount;
+    private boolean hasReportedFull;
     private volatile boolean closed;
 
     /** The storage behind the file. */
-    interface Memory {
+    interface Storage {
         /**
          * Pads the storage with zeros to this size, and returns a buffer for all of it. No later write into that buffer
          * can fail.
@@ -88,12 +88,12 @@ final class LeaseFile {
         ByteBuffer growTo(int size) throws IOException;
 
         /** The maximum size in bytes, which is a multiple of the cell alignment. */
-        default int largest() {
-            return LARGEST;
+        default int maxBytes() {
+            return MAX_FILE_BYTES;
         }
 
         /** Called after each write into the buffer, with the range that has changed. */
-        default void changed(int at, int length) {}
+        default void onWritten(int at, int length) {}
 
         /** Writes the file again if another program has changed it. Returns whether it is intact now. */
         default boolean repair() {
@@ -104,48 +104,48 @@ final class LeaseFile {
     /**
      * Creates an empty file.
      *
-     * @param clocks identifies the boot and the time namespace, which determine the origins of the monotonic clocks
-     * @param marker a random number
-     * @param problems receives a message the first time that a record does not fit
+     * @param clockId identifies the boot and the time namespace, which determine the origins of the monotonic clocks
+     * @param cellMarker a random number
+     * @param warningLog receives a message the first time that a record does not fit
      */
-    LeaseFile(Memory memory, byte[] clocks, long marker, Consumer<String> problems) throws IOException {
-        this.memory = memory;
-        this.marker = marker | 1; // Zero stands for an erased cell.
-        this.problems = problems;
-        this.content = memory.growTo(FIRST_SIZE);
+    LeaseFile(Storage storage, byte[] clockId, long cellMarker, Consumer<String> warningLog) throws IOException {
+        this.storage = storage;
+        this.cellMarker = cellMarker | 1; // Zero stands for an erased cell.
+        this.warningLog = warningLog;
+        this.content = storage.growTo(INITIAL_FILE_BYTES);
         content.putLong(0, MAGIC)
-                .putInt(VERSION_AT, VERSION)
-                .putLong(MARKER_AT, this.marker)
-                .put(CLOCKS_AT, clocks, 0, CLOCKS_BYTES);
-        memory.changed(0, UNIT);
+                .putInt(HEADER_VERSION_OFFSET, FORMAT_VERSION)
+                .putLong(HEADER_MARKER_OFFSET, this.cellMarker)
+                .put(HEADER_CLOCK_ID_OFFSET, clockId, 0, CLOCK_ID_BYTES);
+        storage.onWritten(0, CELL_ALIGNMENT_BYTES);
     }
 
     /**
      * Reads the intact records of a file, in the order in which they were first written.
      *
-     * @param problems receives the reason if the whole file is ignored
+     * @param warningLog receives the reason if the whole file is ignored
      */
-    static List<byte[]> read(ByteBuffer file, byte[] clocks, Consumer<String> problems) {
-        String objection = objection(file, clocks);
-        if (!objection.isEmpty()) {
-            problems.accept("the saved leases are ignored: " + objection);
+    static List<byte[]> read(ByteBuffer file, byte[] clockId, Consumer<String> warningLog) {
+        String headerProblem = headerProblem(file, clockId);
+        if (!headerProblem.isEmpty()) {
+            warningLog.accept("the saved leases are ignored: " + headerProblem);
             return List.of();
         }
-        long marker = file.getLong(MARKER_AT);
+        long cellMarker = file.getLong(HEADER_MARKER_OFFSET);
         CRC32C checksum = new CRC32C();
         Map<Long, byte[]> records = new TreeMap<>();
         Map<Long, Long> writes = new HashMap<>();
-        for (int at = UNIT; at + BYTES_AT <= file.capacity(); at += UNIT) {
-            int length = file.getInt(at + LENGTH_AT);
-            boolean isWhole = file.getLong(at) == marker
+        for (int at = CELL_ALIGNMENT_BYTES; at + CELL_PAYLOAD_OFFSET <= file.capacity(); at += CELL_ALIGNMENT_BYTES) {
+            int length = file.getInt(at + CELL_LENGTH_OFFSET);
+            boolean isWhole = file.getLong(at) == cellMarker
                     && length >= 0
-                    && length <= file.capacity() - at - BYTES_AT
-                    && file.getInt(at + CHECKSUM_AT) == sum(checksum, file, at, length);
-            long record = file.getLong(at + RECORD_AT);
-            long write = file.getLong(at + WRITE_AT);
+                    && length <= file.capacity() - at - CELL_PAYLOAD_OFFSET
+                    && file.getInt(at + CELL_CHECKSUM_OFFSET) == cellChecksum(checksum, file, at, length);
+            long record = file.getLong(at + CELL_RECORD_ID_OFFSET);
+            long write = file.getLong(at + CELL_WRITE_NUMBER_OFFSET);
             if (isWhole && write > writes.getOrDefault(record, 0L)) {
                 byte[] bytes = new byte[length];
-                file.get(at + BYTES_AT, bytes);
+                file.get(at + CELL_PAYLOAD_OFFSET, bytes);
                 records.put(record, bytes);
                 writes.put(record, write);
             }
@@ -154,21 +154,21 @@ final class LeaseFile {
     }
 
     /** Returns why the file's header is unusable, or an empty string if it is valid. */
-    private static String objection(ByteBuffer file, byte[] clocks) {
-        if (file.capacity() < UNIT || file.getLong(0) != MAGIC || (file.getLong(MARKER_AT) & 1) == 0) {
+    private static String headerProblem(ByteBuffer file, byte[] clockId) {
+        if (file.capacity() < CELL_ALIGNMENT_BYTES || file.getLong(0) != MAGIC || (file.getLong(HEADER_MARKER_OFFSET) & 1) == 0) {
             return "their file is damaged";
         }
-        if (file.getInt(VERSION_AT) != VERSION) {
-            return "their format is " + file.getInt(VERSION_AT) + ", and this version reads format " + VERSION;
+        if (file.getInt(HEADER_VERSION_OFFSET) != FORMAT_VERSION) {
+            return "their format is " + file.getInt(HEADER_VERSION_OFFSET) + ", and this version reads format " + FORMAT_VERSION;
         }
-        byte[] written = new byte[CLOCKS_BYTES];
-        file.get(CLOCKS_AT, written);
-        return Arrays.equals(written, clocks) ? "" : "they come from another boot, machine or time namespace";
+        byte[] written = new byte[CLOCK_ID_BYTES];
+        file.get(HEADER_CLOCK_ID_OFFSET, written);
+        return Arrays.equals(written, clockId) ? "" : "they come from another boot, machine or time namespace";
     }
 
-    private static int sum(CRC32C checksum, ByteBuffer file, int cell, int length) {
+    private static int cellChecksum(CRC32C checksum, ByteBuffer file, int cell, int length) {
         checksum.reset();
-        checksum.update(file.slice(cell + LENGTH_AT, BYTES_AT - LENGTH_AT + length));
+        checksum.update(file.slice(cell + CELL_LENGTH_OFFSET, CELL_PAYLOAD_OFFSET - CELL_LENGTH_OFFSET + length));
         return (int) checksum.getValue();
     }
 
@@ -182,70 +182,70 @@ final class LeaseFile {
      * records.
      */
     synchronized boolean repair() {
-        return !closed && memory.repair();
+        return !closed && storage.repair();
     }
 
     /** Returns a handle for a new record. It occupies no space until its first write. */
-    Place newPlace() {
-        return new Place();
+    FileEntry newFileEntry() {
+        return new FileEntry();
     }
 
     /** A handle to one record, which moves to another cell with each write. */
-    final class Place {
-        private long record;
-        private int size;
+    final class FileEntry {
+        private long recordId;
+        private int cellBytes;
 
         /** The offset of the record's cell; 0 while the record is not in the file. */
-        private volatile int at;
+        private volatile int cellOffset;
 
-        private Place() {}
+        private FileEntry() {}
 
         /**
          * Replaces the record's content, or erases the record if the new content does not fit.
          *
-         * @return false if the file is closed and still has the old content; see {@link #isLeftBehind}
+         * @return false if the file is closed and still has the old content; see {@link #isLeftToNextProcess}
          */
         boolean write(byte[] bytes) {
             synchronized (LeaseFile.this) {
                 if (closed) {
-                    return at == 0;
+                    return cellOffset == 0;
                 }
-                int needed = Math.ceilDiv(BYTES_AT + bytes.length, UNIT) * UNIT;
-                if (!move(bytes, needed)) {
+                int needed = Math.ceilDiv(CELL_PAYLOAD_OFFSET + bytes.length, CELL_ALIGNMENT_BYTES) * CELL_ALIGNMENT_BYTES;
+                if (!writeToFreeCell(bytes, needed)) {
                     erase(); // The record's current cell may be the only free space.
-                    move(bytes, needed);
+                    writeToFreeCell(bytes, needed);
                 }
                 return true;
             }
         }
 
-        private boolean move(byte[] bytes, int needed) {
-            if (!free.containsKey(needed) && growBy(needed)) {
-                giveBack(end, needed);
-                end += needed;
+        private boolean writeToFreeCell(byte[] bytes, int needed) {
+            if (!freeCellsBySize.containsKey(needed) && ensureSpaceAtEnd(needed)) {
+                addFreeCell(endOffset, needed);
+                endOffset += needed;
             }
-            Map.Entry<Integer, Deque<Integer>> fitting = free.ceilingEntry(needed);
+            Map.Entry<Integer, Deque<Integer>> fitting = freeCellsBySize.ceilingEntry(needed);
             if (fitting == null) {
                 return false;
             }
             int cellSize = fitting.getKey();
             int cell = fitting.getValue().pop();
             if (fitting.getValue().isEmpty()) {
-                free.remove(cellSize);
+                freeCellsBySize.remove(cellSize);
             }
-            writes++;
-            record = record == 0 ? writes : record;
-            content.putInt(cell + LENGTH_AT, bytes.length)
-                    .putLong(cell + RECORD_AT, record)
-                    .putLong(cell + WRITE_AT, writes)
-                    .put(cell + BYTES_AT, bytes)
-                    .putInt(cell + CHECKSUM_AT, sum(checksum, content, cell, bytes.length))
-                    .putLong(cell, marker);
-            memory.changed(cell, BYTES_AT + bytes.length);
+            writeCount++;
+            recordId = recordId == 0 ? writeCount : recordId;
+            content.putInt(cell + CELL_LENGTH_OFFSET, bytes.length)
+                    .putLong(cell + CELL_RECORD_ID_OFFSET, recordId)
+                    .putLong(cell + CELL_WRITE_NUMBER_OFFSET, writeCount)
+                    .put(cell + CELL_PAYLOAD_OFFSET, bytes)
+                    .putInt(cell + CELL_CHECKSUM_OFFSET, cellChecksum(checksum, content, cell, bytes.length))
+                    .putLong(cell, cellMarker);
+            storage.onWritten(cell, CELL_PAYLOAD_OFFSET + bytes.length);
             VarHandle.storeStoreFence();
             eraseCell();
-            size = cellSize;
-            at = cell;
+            cellBytes = cellSize;
+            cellOffset = cell;
             return true;
         }
 
@@ -254,47 +254,47 @@ final class LeaseFile {
             synchronized (LeaseFile.this) {
                 if (!closed) {
                     eraseCell();
-                    at = 0;
+                    cellOffset = 0;
                 }
             }
         }
 
         private void eraseCell() {
-            if (at != 0) {
-                content.putLong(at, 0);
-                memory.changed(at, Long.BYTES);
-                giveBack(at, size);
+            if (cellOffset != 0) {
+                content.putLong(cellOffset, 0);
+                storage.onWritten(cellOffset, Long.BYTES);
+                addFreeCell(cellOffset, cellBytes);
             }
         }
 
         /** Whether the file was closed with this record in it, so that the next process may read it. */
-        boolean isLeftBehind() {
-            return closed && at != 0;
+        boolean isLeftToNextProcess() {
+            return closed && cellOffset != 0;
         }
     }
 
-    private void giveBack(int cell, int size) {
-        free.computeIfAbsent(size, _ -> new ArrayDeque<>(2)).push(cell);
+    private void addFreeCell(int cell, int size) {
+        freeCellsBySize.computeIfAbsent(size, _ -> new ArrayDeque<>(2)).push(cell);
     }
 
     /**
      * Grows the file if needed, so that this many bytes fit after the last cell. Returns false if that is impossible.
      */
-    private boolean growBy(int bytes) {
+    private boolean ensureSpaceAtEnd(int bytes) {
         int size = content.capacity();
-        if (end + bytes <= size) {
+        if (endOffset + bytes <= size) {
             return true;
         }
         try {
-            if (end + bytes > memory.largest()) {
+            if (endOffset + bytes > storage.maxBytes()) {
                 throw new IOException("the file has its largest size");
             }
-            content = memory.growTo(Math.clamp(size + Math.min(size, LARGEST_STEP), end + bytes, memory.largest()));
+            content = storage.growTo(Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOffset + bytes, storage.maxBytes()));
             return true;
         } catch (IOException e) {
-            if (!wasFull) {
-                wasFull = true;
-                problems.accept("some leases may not be saved: " + e);
+            if (!hasReportedFull) {
+                hasReportedFull = true;
+                warningLog.accept("some leases may not be saved: " + e);
             }
             return false;
         }

@@ -3,7 +3,7 @@ package dev.holdfast.redlock;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import dev.holdfast.redlock.LeaseEvent.Ending;
-import dev.holdfast.redlock.SavedLeases.Leftover;
+import dev.holdfast.redlock.SavedLeases.LoadedLease;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
 final class LeaseState {
 
     /** The cap for durations that are added to a clock reading, about 36 years. A longer one could overflow. */
-    static final long LONGEST_TIME = 1L << 60;
+    static final long MAX_DURATION_NANOS = 1L << 60;
 
     /** The time for a graceful release that is added to an announced expiry. */
-    private static final long TIME_TO_RELEASE = 500_000_000;
+    private static final long RELEASE_GRACE_NANOS = 500_000_000;
 
     final Claim claim;
     final long token;
@@ -36,19 +36,19 @@ final class LeaseState {
     volatile LeaseTiming timing;
 
     private final Engine engine;
-    private final int needed;
+    private final int requiredAcknowledgements;
     private volatile Tick heldSince;
-    private volatile long maxHold = Long.MAX_VALUE;
+    private volatile long maxHoldNanos = Long.MAX_VALUE;
 
     // These fields change only under the monitor, which is never held for long.
-    private volatile Promises promises;
+    private volatile GrantedValidity grantedValidity;
     private volatile @Nullable Ending ending;
 
     /**
      * The announced expiry: when the lease ends because this process is about to exit; null if no exit is announced.
      */
-    private volatile @Nullable Tick expiry;
-    private volatile LeaseFile.@Nullable Place place;
+    private volatile @Nullable Tick announcedExpiry;
+    private volatile LeaseFile.@Nullable FileEntry fileEntry;
     private String note = "";
     private boolean isResumable = true;
 
@@ -57,52 +57,52 @@ final class LeaseState {
         this.claim = claim;
         this.token = token;
         this.timing = claim.timing;
-        this.needed = engine.rules.acknowledgementsToHold(engine.nodes());
+        this.requiredAcknowledgements = engine.rules.acknowledgementsToHold(engine.nodeCount());
         this.heldSince = engine.now();
-        this.promises = new Promises(heldSince, true);
+        this.grantedValidity = new GrantedValidity(heldSince, true);
     }
 
     /** Restores the state that an earlier process saved, and takes over its entry in the file. */
-    synchronized void restore(Leftover leftover, Tick now) {
-        SavedLease saved = leftover.lease();
-        holdFrom(saved.heldSince());
-        timing = LeaseTiming.of(Duration.ofNanos(saved.renewedLease()), engine.environment.drift());
-        promises = engine.rules.promisedBefore(saved.promises(), now);
-        place = leftover.place();
+    synchronized void restore(LoadedLease loadedLease, Tick now) {
+        SavedLease saved = loadedLease.lease();
+        startMaxHoldAt(saved.heldSince());
+        timing = LeaseTiming.of(Duration.ofNanos(saved.acknowledgedLeaseNanos()), engine.environment.drift());
+        grantedValidity = engine.rules.restoreGrantedValidity(saved.promises(), now);
+        fileEntry = loadedLease.fileEntry();
     }
 
-    /** Sets the time from which the lock's {@code maxHold} counts. */
-    void holdFrom(Tick since) {
+    /** Sets the time from which the lock's {@code maxHoldNanos} counts. */
+    void startMaxHoldAt(Tick since) {
         heldSince = since;
-        limit(claim.lock.maxHold());
+        setMaxHold(claim.lock.maxHold());
     }
 
     Tick heldSince() {
         return heldSince;
     }
 
-    void limit(Optional<Duration> bound) {
-        maxHold = bound.map(NANOSECONDS::convert).orElse(Long.MAX_VALUE);
+    void setMaxHold(Optional<Duration> bound) {
+        maxHoldNanos = bound.map(NANOSECONDS::convert).orElse(Long.MAX_VALUE);
     }
 
-    /** Returns the nanoseconds until {@code maxHold} is reached; 0 or less afterwards. */
-    long untilMaxHold(Tick now) {
-        return maxHold - now.mostSince(heldSince);
+    /** Returns the nanoseconds until {@code maxHoldNanos} is reached; 0 or less afterwards. */
+    long nanosUntilMaxHold(Tick now) {
+        return maxHoldNanos - now.mostSince(heldSince);
     }
 
     /** Returns the nanoseconds for which the lease remains valid; 0 or less if it has expired. */
-    long remaining(Tick now) {
-        long acknowledged = acknowledgedFor(now);
-        Tick end = expiry;
-        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.untilExpiry(end, now));
+    long remainingNanos(Tick now) {
+        long acknowledged = acknowledgedValidityNanos(now);
+        Tick end = announcedExpiry;
+        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.nanosUntilAnnouncedExpiry(end, now));
     }
 
     /**
-     * Returns the nanoseconds for which a quorum's acknowledgements remain valid. Unlike {@link #remaining}, it ignores
+     * Returns the nanoseconds for which a quorum's acknowledgements remain valid. Unlike {@link #remainingNanos}, it ignores
      * an announced expiry, which does not mean that renewals are failing.
      */
-    long acknowledgedFor(Tick now) {
-        return isLeftBehind() ? 0 : claim.remaining(now, needed);
+    long acknowledgedValidityNanos(Tick now) {
+        return isLeftToNextProcess() ? 0 : claim.remainingValidityNanos(now, requiredAcknowledgements);
     }
 
     /**
@@ -111,8 +111,8 @@ final class LeaseState {
      */
     long nextLeaseMillis(Tick now) {
         long whole = claim.timing.leaseMillis();
-        Tick processEnd = engine.processEnd.moment();
-        Tick end = processEnd == null ? null : expireAt(processEnd);
+        Tick processEnd = engine.processExitDeadline.exitTime();
+        Tick end = processEnd == null ? null : saveAnnouncedExpiry(processEnd);
         return end == null
                 ? whole
                 : Math.min(whole, engine.rules.leaseMillisUntil(end, now, engine.environment.drift()));
@@ -122,34 +122,34 @@ final class LeaseState {
      * Sets and saves the announced expiry, which this process and the next must know before any node does. Returns the
      * expiry, or null if the next process might read a state without it.
      */
-    private synchronized @Nullable Tick expireAt(Tick processEnd) {
-        Tick end = engine.rules.expiresAfter(processEnd, promises).plus(TIME_TO_RELEASE);
-        Tick before = expiry;
-        expiry = before == null || end.mostSince(before) < 0 ? end : before;
-        return write(promises, claim.acknowledged(), Optional.empty()) ? expiry : null;
+    private synchronized @Nullable Tick saveAnnouncedExpiry(Tick processEnd) {
+        Tick end = engine.rules.earliestAnnouncedExpiry(processEnd, grantedValidity).plus(RELEASE_GRACE_NANOS);
+        Tick before = announcedExpiry;
+        announcedExpiry = before == null || end.mostSince(before) < 0 ? end : before;
+        return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty()) ? announcedExpiry : null;
     }
 
     /**
      * Backdates the acknowledgements for saving, so that they end at the announced expiry. The file has no field for
      * the expiry, so that every version can read it.
      */
-    private List<@Nullable Acknowledgement> untilExpiry(@Nullable Acknowledgement[] all) {
-        Tick end = expiry;
+    private List<@Nullable Acknowledgement> backdateToExpiry(@Nullable Acknowledgement[] all) {
+        Tick end = announcedExpiry;
         if (end == null) {
             return Arrays.asList(all);
         }
         List<@Nullable Acknowledgement> shortened = new ArrayList<>();
         for (Acknowledgement each : all) {
-            shortened.add(each == null ? null : engine.rules.savedUntil(each, end));
+            shortened.add(each == null ? null : engine.rules.backdateToExpiry(each, end));
         }
         return shortened;
     }
 
     Duration validFor() {
-        return isOver() ? Duration.ZERO : Duration.ofNanos(Math.max(0, remaining(engine.now())));
+        return hasEnded() ? Duration.ZERO : Duration.ofNanos(Math.max(0, remainingNanos(engine.now())));
     }
 
-    boolean isOver() {
+    boolean hasEnded() {
         return ending != null;
     }
 
@@ -157,123 +157,123 @@ final class LeaseState {
         return ending == Ending.RELEASED;
     }
 
-    boolean isPromising() {
-        return promises.open();
+    boolean canExtendValidity() {
+        return grantedValidity.isExtendable();
     }
 
-    boolean hasPromised() {
-        return promises.until().leastSince(heldSince) > 0;
+    boolean hasGrantedValidity() {
+        return grantedValidity.validUntil().leastSince(heldSince) > 0;
     }
 
     /**
-     * Returns the nanoseconds until the granted validity expires. Once this has returned 0 or less, {@link #prolong}
+     * Returns the nanoseconds until the granted validity expires. Once this has returned 0 or less, {@link #extendGrantedValidity}
      * has no effect.
      */
-    synchronized long promiseLeft(Tick now) {
-        return engine.rules.promiseLeft(promises.until(), now);
+    synchronized long remainingGrantNanos(Tick now) {
+        return engine.rules.remainingGrantNanos(grantedValidity.validUntil(), now);
     }
 
     /** Whether the saved lease now belongs to the next process. See {@link SavedLeases#close}. */
-    boolean isLeftBehind() {
-        LeaseFile.Place own = place;
-        return own != null && own.isLeftBehind();
+    boolean isLeftToNextProcess() {
+        LeaseFile.FileEntry own = fileEntry;
+        return own != null && own.isLeftToNextProcess();
     }
 
-    synchronized Duration promise(Duration atMost) {
+    synchronized Duration grantValidity(Duration atMost) {
         Tick now = engine.now();
-        long left = certainFor(now, atMost);
-        if (!engine.rules.mayPromiseMore(promises.open())) {
-            return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(promises.until())), 0));
+        long left = grantableValidityNanos(now, atMost);
+        if (!engine.rules.mayExtendGrantedValidity(grantedValidity.isExtendable())) {
+            return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(grantedValidity.validUntil())), 0));
         }
-        return left > 0 && promiseUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
+        return left > 0 && saveGrantUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
     }
 
     /**
      * Extends the granted validity, but only if it has not expired, because the release may begin as soon as it has.
      */
-    synchronized void prolong(Duration atMost) {
+    synchronized void extendGrantedValidity(Duration atMost) {
         Tick now = engine.now();
-        long left = certainFor(now, atMost);
-        if (left > 0 && promiseLeft(now) > 0) {
-            promiseUntil(now.plus(left));
+        long left = grantableValidityNanos(now, atMost);
+        if (left > 0 && remainingGrantNanos(now) > 0) {
+            saveGrantUntil(now.plus(left));
         }
     }
 
-    private long certainFor(Tick now, Duration atMost) {
-        long left = isOver() ? 0 : Math.min(remaining(now), untilMaxHold(now));
-        return engine.validityLimit.bound(now, Math.min(left, NANOSECONDS.convert(atMost)));
+    private long grantableValidityNanos(Tick now, Duration atMost) {
+        long left = hasEnded() ? 0 : Math.min(remainingNanos(now), nanosUntilMaxHold(now));
+        return engine.validityLimit.capNanos(now, Math.min(left, NANOSECONDS.convert(atMost)));
     }
 
-    synchronized boolean promiseAll(Tick until) {
-        Tick end = expiry;
-        return promises.open() && (end == null || until.mostSince(end) < 0) && promiseUntil(until);
+    synchronized boolean grantBeyondLease(Tick until) {
+        Tick end = announcedExpiry;
+        return grantedValidity.isExtendable() && (end == null || until.mostSince(end) < 0) && saveGrantUntil(until);
     }
 
     /**
      * Saves and then records a grant of validity up to this time. Returns false, and grants nothing, if the next
      * process would not know of it.
      */
-    private boolean promiseUntil(Tick moment) {
-        Promises more = promises.including(moment);
-        boolean isSafe = write(more, claim.acknowledged(), Optional.empty());
-        promises = isSafe ? more : promises;
+    private boolean saveGrantUntil(Tick moment) {
+        GrantedValidity more = grantedValidity.extendedTo(moment);
+        boolean isSafe = writeToFile(more, claim.acknowledgements(), Optional.empty());
+        grantedValidity = isSafe ? more : grantedValidity;
         return isSafe;
     }
 
-    synchronized void stopPromising() {
-        write(promises.closed(), claim.acknowledged(), Optional.empty());
-        promises = promises.closed();
+    synchronized void stopExtendingValidity() {
+        writeToFile(grantedValidity.nonExtendable(), claim.acknowledgements(), Optional.empty());
+        grantedValidity = grantedValidity.nonExtendable();
     }
 
     /** Saves and then records a node's acknowledgement. See {@link Claim#acknowledge}. */
-    synchronized boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
-        return claim.acknowledge(node, sent, now, asked, all -> write(promises, all, Optional.empty()));
+    synchronized boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming requestTiming) {
+        return claim.acknowledge(node, sent, now, requestTiming, all -> writeToFile(grantedValidity, all, Optional.empty()));
     }
 
     /**
      * Starts saving the lease, or replaces its note.
      *
-     * @param renew renews the lease, for {@link EngineLeases#renewAll}
+     * @param renew renews the lease, for {@link EngineLeaseStore#renewAll}
      */
-    synchronized void save(EngineLeases leases, String newNote, Supplier<CompletableFuture<?>> renew) {
+    synchronized void save(EngineLeaseStore leases, String newNote, Supplier<CompletableFuture<?>> renew) {
         if (isResumable) {
-            LeaseFile.Place own = place == null ? leases.newPlace() : place;
-            place = own;
+            LeaseFile.FileEntry own = fileEntry == null ? leases.newFileEntry() : fileEntry;
+            fileEntry = own;
             note = newNote;
-            leases.add(own, renew);
-            write(promises, claim.acknowledged(), Optional.empty());
+            leases.addRenewer(own, renew);
+            writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty());
         }
     }
 
     synchronized void stopSaving() {
-        LeaseFile.Place own = retire();
+        LeaseFile.FileEntry own = markNotResumable();
         if (own != null) {
             own.erase();
         }
     }
 
     /** Ends the lease, first in the file and then in memory. Returns false if it had already ended. */
-    synchronized boolean end(Ending how, long keptMillis) {
-        if (isOver()) {
+    synchronized boolean end(Ending how, long keepForMillis) {
+        if (hasEnded()) {
             return false;
         }
-        LeaseFile.Place own = retire();
-        if (keptMillis > 0) {
-            long nanos = Math.min(keptMillis, LONGEST_TIME / 1_000_000) * 1_000_000;
-            write(promises, claim.acknowledged(), Optional.of(engine.now().plus(nanos)));
-        } else if (own != null && engine.rules.erasesAtTheEnd()) {
+        LeaseFile.FileEntry own = markNotResumable();
+        if (keepForMillis > 0) {
+            long nanos = Math.min(keepForMillis, MAX_DURATION_NANOS / 1_000_000) * 1_000_000;
+            writeToFile(grantedValidity, claim.acknowledgements(), Optional.of(engine.now().plus(nanos)));
+        } else if (own != null && engine.rules.erasesSavedLeaseOnEnd()) {
             own.erase();
         }
-        promises = promises.closed();
+        grantedValidity = grantedValidity.nonExtendable();
         ending = how;
         return true;
     }
 
     /** Erases a saved {@link Lease#releaseAndKeep} as soon as no process has to repeat it. Runs in an engine task. */
     void eraseAfterRelease(boolean isConfirmed) {
-        LeaseFile.Place own = place;
+        LeaseFile.FileEntry own = fileEntry;
         if (own != null) {
-            claim.afterRelease(isConfirmed, own::erase);
+            claim.runWhenReleaseSettled(isConfirmed, own::erase);
         }
     }
 
@@ -281,11 +281,11 @@ final class LeaseState {
      * Stops saving the lease as resumable. Returns its file entry, or null if it has none or saving had already
      * stopped.
      */
-    private LeaseFile.@Nullable Place retire() {
-        LeaseFile.Place own = isResumable ? place : null;
+    private LeaseFile.@Nullable FileEntry markNotResumable() {
+        LeaseFile.FileEntry own = isResumable ? fileEntry : null;
         isResumable = false;
         if (own != null) {
-            claim.claims.engineLeases().orElseThrow().remove(own);
+            claim.claimRegistry.leaseStore().orElseThrow().removeRenewer(own);
         }
         return own;
     }
@@ -294,24 +294,24 @@ final class LeaseState {
      * Writes this state to the file if the lease is being saved. Returns false if the next process may read an older
      * state.
      */
-    private boolean write(Promises given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
-        LeaseFile.Place own = place;
+    private boolean writeToFile(GrantedValidity given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
+        LeaseFile.FileEntry own = fileEntry;
         if (own == null || (!isResumable && keptUntil.isEmpty())) {
-            return !isLeftBehind();
+            return !isLeftToNextProcess();
         }
         SavedLease state = new SavedLease(
-                claim.claims.engineLeases().orElseThrow().nodes,
+                claim.claimRegistry.leaseStore().orElseThrow().nodeSetFingerprint,
                 claim.lock.name(),
                 claim.slot,
                 claim.lock.permanent(),
-                claim.id,
+                claim.attemptId,
                 token,
-                claim.operation(),
+                claim.lastSequenceNumber(),
                 claim.timing.lease(),
                 timing.lease(),
                 heldSince,
                 given,
-                untilExpiry(acknowledged),
+                backdateToExpiry(acknowledged),
                 keptUntil,
                 note);
         return own.write(state.toBytes());

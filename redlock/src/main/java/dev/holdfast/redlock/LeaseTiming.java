@@ -34,8 +34,8 @@ public record LeaseTiming(
     public static final Duration LONGEST = Duration.ofMinutes(10);
 
     /** A fixed margin that is subtracted from the validity, in addition to the allowance for clock drift. */
-    private static final long GUARD = Duration.ofMillis(10).toNanos();
-    static final Duration SLOWEST_OPERATION = Duration.ofMillis(500);
+    private static final long VALIDITY_MARGIN_NANOS = Duration.ofMillis(10).toNanos();
+    static final Duration MAX_REQUEST_TIMEOUT = Duration.ofMillis(500);
 
     /**
      * Derives the timing of a lease.
@@ -45,20 +45,20 @@ public record LeaseTiming(
      */
     public static LeaseTiming of(Duration leaseDuration, double drift) {
         if (leaseDuration.compareTo(SHORTEST) < 0 || leaseDuration.compareTo(LONGEST) > 0) {
-            throw new IllegalArgumentException("leaseDuration is " + text(leaseDuration) + "; set it between "
-                    + text(SHORTEST) + " and " + text(LONGEST));
+            throw new IllegalArgumentException("leaseDuration is " + formatDuration(leaseDuration) + "; set it between "
+                    + formatDuration(SHORTEST) + " and " + formatDuration(LONGEST));
         }
         if (!(drift >= 0 && drift <= 0.2)) {
             throw new IllegalArgumentException("clock drift is " + drift + "; set it between 0 and 0.2");
         }
         long lease = leaseDuration.toNanos();
-        long validity = (long) (lease * (1 - drift) / (1 + drift)) - GUARD;
-        long operationTimeout = Math.min(SLOWEST_OPERATION.toNanos(), lease / 10);
+        long validity = (long) (lease * (1 - drift) / (1 + drift)) - VALIDITY_MARGIN_NANOS;
+        long operationTimeout = Math.min(MAX_REQUEST_TIMEOUT.toNanos(), lease / 10);
         long stopBudget = lease / 10;
         // Leaves time for two renewal rounds before the holder has to stop.
         long renewEvery = Math.min(lease / 3, (validity - stopBudget - operationTimeout) / 2);
         if (renewEvery <= operationTimeout) {
-            throw new IllegalArgumentException("leaseDuration " + text(leaseDuration)
+            throw new IllegalArgumentException("leaseDuration " + formatDuration(leaseDuration)
                     + " leaves no time to renew with a clock drift of " + drift + "; set a longer leaseDuration");
         }
         // When only this much validity is left, the next renewal has been sent and has timed out.
@@ -73,7 +73,7 @@ public record LeaseTiming(
         return lease / 1_000_000;
     }
 
-    private static String text(Duration duration) {
+    private static String formatDuration(Duration duration) {
         return duration.toMillis() % 1000 == 0 ? duration.toSeconds() + "s" : duration.toMillis() + "ms";
     }
 }

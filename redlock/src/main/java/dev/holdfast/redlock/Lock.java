@@ -33,13 +33,13 @@ public record Lock(
      * The TTL of a non-permanent lock's entry after a graceful release. It is longer than a waiter needs to acquire the
      * lock.
      */
-    private static final long KEPT_AFTER_RELEASE = 60_000;
+    private static final long RELEASED_ENTRY_TTL_MILLIS = 60_000;
 
-    private static final Pattern NAME = Pattern.compile("[\\x21-\\x7e]{1,512}");
+    private static final Pattern VALID_NAME = Pattern.compile("[\\x21-\\x7e]{1,512}");
 
     /** Validates all settings except the lease duration, which an acquisition checks against the node set. */
     public Lock {
-        if (!NAME.matcher(name).matches()) {
+        if (!VALID_NAME.matcher(name).matches()) {
             throw new IllegalArgumentException(
                     "lock name \"" + name + "\": use 1 to 512 printable ASCII characters without spaces");
         }
@@ -86,19 +86,19 @@ public record Lock(
      * @hidden
      */
     public Lock shard(int number) {
-        return new Lock(nameOf(number), leaseDuration, lockDelay, Optional.empty(), permanent);
+        return new Lock(slotName(number), leaseDuration, lockDelay, Optional.empty(), permanent);
     }
 
     /**
      * Returns the name of a slot on the Redis nodes, where each slot is a separate lock. The first slot always has the
      * lock's own name.
      */
-    String nameOf(int slot) {
+    String slotName(int slot) {
         return slot == 0 ? name : name + '#' + slot;
     }
 
     /** The TTL of this lock's entry on the nodes, in milliseconds from its last use; 0 means no expiry. */
-    long keepMillis() {
+    long entryTtlMillis() {
         if (permanent) {
             return 0;
         }
@@ -113,7 +113,7 @@ public record Lock(
      * entry uses its greatest token of any lock instead. After any other release, the entry may also record that the
      * next holder must wait for {@code lockDelay}.
      */
-    long keepMillis(Departure departure) {
-        return permanent || departure != Departure.IN_ORDER ? keepMillis() : KEPT_AFTER_RELEASE;
+    long entryTtlMillis(Departure departure) {
+        return permanent || departure != Departure.IN_ORDER ? entryTtlMillis() : RELEASED_ENTRY_TTL_MILLIS;
     }
 }

@@ -6,15 +6,15 @@ import java.util.Map;
 /** A map that evicts its least recently used entry when it exceeds a maximum size. */
 final class LruMap<K, V> extends LinkedHashMap<K, V> {
     private static final long serialVersionUID = 1;
-    private final int most;
+    private final int maxEntries;
 
-    LruMap(int most) {
+    LruMap(int maxEntries) {
         super(16, 0.75f, true);
-        this.most = most;
+        this.maxEntries = maxEntries;
     }
 
     @Override
     protected boolean removeEldestEntry(Map.Entry<K, V> eldest) {
-        return size() > most;
+        return size() > maxEntries;
     }
 }

@@ -38,11 +38,11 @@ public record Members(List<Member> places) {
         return new Members(Collections.nCopies(places, Member.UNRECORDED));
     }
 
-    Member at(int place) {
+    Member memberAt(int place) {
         return places.get(place);
     }
 
-    Members with(int place, Member member) {
+    Members withMember(int place, Member member) {
         List<Member> changed = new ArrayList<>(places);
         changed.set(place, member);
         return new Members(changed);
@@ -52,8 +52,8 @@ public record Members(List<Member> places) {
     Members merge(Members other) {
         Members merged = this;
         for (int place = 0; place < places.size(); place++) {
-            if (other.at(place).turn > at(place).turn) {
-                merged = merged.with(place, other.at(place));
+            if (other.memberAt(place).turn > memberAt(place).turn) {
+                merged = merged.withMember(place, other.memberAt(place));
             }
         }
         return merged;

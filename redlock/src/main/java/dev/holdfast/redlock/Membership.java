@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Forget.</b> Each vote includes the membership that its server records. {@code Claim} drops the
  *       acknowledgements of a server that another voter does not record.
  *   <li><b>Look again.</b> A server's votes count only while probes on new connections still reach it
- *       ({@link Servers}).
+ *       ({@link ExternalServerTracker}).
  * </ol>
  *
  * <p>Two more steps serve availability, not safety. A member that is in use is not replaced, so that one process with
@@ -40,16 +40,16 @@ import org.jspecify.annotations.Nullable;
 final class Membership {
 
     /** The placeholder list of clusters for a node set that only one cluster uses. */
-    static final List<String> ONE_CLUSTER = List.of("-");
+    static final List<String> SINGLE_CLUSTER = List.of("-");
 
-    private static final long SECOND = Duration.ofSeconds(1).toNanos();
+    private static final long SECOND_NANOS = Duration.ofSeconds(1).toNanos();
 
     private final Engine engine;
     private final SafetyRules rules;
-    private final Servers servers;
-    private final IntConsumer lookAgain;
-    private final long longest;
-    private final List<Place> places;
+    private final ExternalServerTracker externalServerTracker;
+    private final IntConsumer probeNow;
+    private final long maxLeaseNanos;
+    private final List<NodeState> nodeStates;
     private List<String> clusters;
     private @Nullable Agreement agreement;
 
@@ -57,37 +57,37 @@ final class Membership {
      * Creates the membership protocol of one engine.
      *
      * @param clusters see {@link Look#clusters}
-     * @param lookAgain triggers an immediate probe of the node with the given index
+     * @param probeNow triggers an immediate probe of the node with the given index
      */
-    Membership(Engine engine, Servers servers, List<String> clusters, IntConsumer lookAgain) {
+    Membership(Engine engine, ExternalServerTracker externalServerTracker, List<String> clusters, IntConsumer probeNow) {
         this.engine = engine;
         this.rules = engine.rules;
-        this.servers = servers;
+        this.externalServerTracker = externalServerTracker;
         this.clusters = List.copyOf(clusters);
-        this.lookAgain = lookAgain;
-        this.longest = engine.longestLease.toNanos();
-        this.places = Stream.generate(() -> new Place(engine.now()))
-                .limit(engine.nodes())
+        this.probeNow = probeNow;
+        this.maxLeaseNanos = engine.maxLeaseDuration.toNanos();
+        this.nodeStates = Stream.generate(() -> new NodeState(engine.now()))
+                .limit(engine.nodeCount())
                 .toList();
     }
 
     /** Updates the clusters that share the set. See {@link Redlock#shareWith}. */
-    void shareWith(List<String> now) {
-        if (!rules.keepsAgreement(clusters, now)) {
+    void setClusters(List<String> updated) {
+        if (!rules.keepsAgreement(clusters, updated)) {
             agreement = null;
         }
-        clusters = now;
+        clusters = updated;
     }
 
     /**
      * Returns the interval in nanoseconds between probes of a node in this state. A new server is probed at least 32
      * times before it bootstraps a set, so that several servers behind one address are not mistaken for one.
      */
-    long pause(NodeStatus.State state) {
+    long probeIntervalNanos(NodeStatus.State state) {
         return switch (state) {
-            case VOTING -> Math.min(4 * SECOND, longest / 4);
-            case UNREACHABLE -> Math.min(SECOND, longest / 4);
-            case QUARANTINED -> Math.min(SECOND, longest / 16);
+            case VOTING -> Math.min(4 * SECOND_NANOS, maxLeaseNanos / 4);
+            case UNREACHABLE -> Math.min(SECOND_NANOS, maxLeaseNanos / 4);
+            case QUARANTINED -> Math.min(SECOND_NANOS, maxLeaseNanos / 16);
         };
     }
 
@@ -95,32 +95,32 @@ final class Membership {
      * Probes a node, and passes its status to the callback. The status is {@link Reply.NoVote} for an admitted server
      * whose votes do not count.
      */
-    void look(int node, String nonce, Consumer<Reply> onStatus) {
-        Sights before = servers.sights();
+    void probe(int node, String nonce, Consumer<Reply> onStatus) {
+        Sights before = externalServerTracker.probeResults();
         Tick sent = engine.now();
-        long inUseMillis = pause(NodeStatus.State.VOTING) * 5 / 2 / 1_000_000;
+        long inUseMillis = probeIntervalNanos(NodeStatus.State.VOTING) * 5 / 2 / 1_000_000;
         Look look = new Look(
-                nonce, servers.needsNewConnection(node, sent), before.reached(), inUseMillis, signature(), clusters);
-        engine.look(node, look, sight -> {
-            Place place = places.get(node);
-            place.lookedAt = sent;
-            place.signature = look.signature();
-            place.turnBefore = before.latest().at(node).turn();
-            Sights earlier = servers.sights();
-            servers.saw(node, look.afresh(), sent, sight);
-            servers.letGo(node);
-            Sights now = servers.sights();
-            others(node)
-                    .filter(other -> now.disputed(other).isPresent()
-                            && earlier.disputed(other).isEmpty())
-                    .forEach(lookAgain);
-            Optional<Voter> disputed = now.disputed(node);
-            place.undisputedAt = disputed.isPresent() && earlier.disputed(node).isPresent() ? place.undisputedAt : sent;
-            disputed.ifPresent(server -> settle(server, now));
+                nonce, externalServerTracker.needsNewConnection(node, sent), before.reachedGenerations(), inUseMillis, signature(), clusters);
+        engine.probe(node, look, sight -> {
+            NodeState nodeState = nodeStates.get(node);
+            nodeState.lastProbeSentAt = sent;
+            nodeState.lastProbeSignature = look.signature();
+            nodeState.epochBeforeProbe = before.latestMembers().memberAt(node).turn();
+            Sights earlier = externalServerTracker.probeResults();
+            externalServerTracker.recordProbeResult(node, look.afresh(), sent, sight);
+            externalServerTracker.runDeferredRequests(node);
+            Sights updated = externalServerTracker.probeResults();
+            otherNodes(node)
+                    .filter(other -> updated.disputedVoter(other).isPresent()
+                            && earlier.disputedVoter(other).isEmpty())
+                    .forEach(probeNow);
+            Optional<Voter> disputed = updated.disputedVoter(node);
+            nodeState.disputeStartedAt = disputed.isPresent() && earlier.disputedVoter(node).isPresent() ? nodeState.disputeStartedAt : sent;
+            disputed.ifPresent(server -> resolveDispute(server, updated));
             onStatus.accept(
                     disputed.isPresent()
-                            ? new Reply.NoVote(now.objection(node))
-                            : now.at(node).status());
+                            ? new Reply.NoVote(updated.objection(node))
+                            : updated.probeResultAt(node).status());
         });
     }
 
@@ -129,12 +129,12 @@ final class Membership {
      * rest record it too. Otherwise it is expelled, and must join as a new server. The expulsion waits until the other
      * nodes have been probed again, because one of them may only have been restarting with its data.
      */
-    private void settle(Voter server, Sights sights) {
-        long disputedFor = engine.now().leastSince(places.get(server.place()).undisputedAt);
+    private void resolveDispute(Voter server, Sights sights) {
+        long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).disputeStartedAt);
         if (sights.isConfirmed(server)) {
-            enter(server.place(), server.member(), sights);
-        } else if (sights.isRefuted(server) && disputedFor > pause(NodeStatus.State.VOTING) * 3 / 2) {
-            change(server.place(), new Change.Expel(server.generation()));
+            recordMemberOnServers(server.place(), server.member(), sights);
+        } else if (sights.isRefuted(server) && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
+            applyChangeAndProbe(server.place(), new Change.Expel(server.generation()));
         }
     }
 
@@ -143,20 +143,20 @@ final class Membership {
      * {@code maxLeaseDuration}, because processes whose quarantines differ must not reach an agreement.
      */
     private String signature() {
-        String reached = servers.sights().signature();
-        return reached.isEmpty() ? "" : engine.longestLease.toMillis() + ":" + reached;
+        String reached = externalServerTracker.probeResults().signature();
+        return reached.isEmpty() ? "" : engine.maxLeaseDuration.toMillis() + ":" + reached;
     }
 
-    private IntStream all() {
-        return IntStream.range(0, places.size());
+    private IntStream allNodes() {
+        return IntStream.range(0, nodeStates.size());
     }
 
-    private IntStream others(int node) {
-        return all().filter(other -> other != node);
+    private IntStream otherNodes(int node) {
+        return allNodes().filter(other -> other != node);
     }
 
-    private void change(int node, Change change) {
-        engine.change(node, change, () -> lookAgain.accept(node));
+    private void applyChangeAndProbe(int node, Change change) {
+        engine.applyMembershipChange(node, change, () -> probeNow.accept(node));
     }
 
     /**
@@ -165,33 +165,33 @@ final class Membership {
      * @param reason a human-readable reason why the server has no vote yet
      * @param admittedByClock whether it is being admitted although too few other servers could be read
      */
-    record Progress(String reason, boolean admittedByClock) {}
+    record AdmissionProgress(String reason, boolean admittedByClock) {}
 
     /** Takes the next step towards admitting a server that has just reported this data loss. */
-    Progress advance(int node, Reply.Forgotten loss) {
-        Sights sights = servers.sights();
-        noteAgreement(sights);
-        Optional<Candidate> candidate = sights.isTaken(node) ? Optional.empty() : candidate(node, loss, sights);
+    AdmissionProgress advanceAdmission(int node, Reply.Forgotten loss) {
+        Sights sights = externalServerTracker.probeResults();
+        updateAgreement(sights);
+        Optional<Candidate> candidate = sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateCandidate(node, loss, sights);
         boolean byClock = false;
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
-            enter(node, member, sights);
+            recordMemberOnServers(node, member, sights);
             boolean isRecorded = isRecordedLongEnough(node, candidate.get(), sights);
             byClock = !isRecorded && rules.mayAdmitByClock() && isAgreedLongEnough(sights);
-            if ((isRecorded || byClock) && sights.at(node).members().at(node).equals(member)) {
+            if ((isRecorded || byClock) && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
                 admit(node, loss, sights);
             }
         }
-        return new Progress(reason(node, sights), byClock && !sights.haveEnoughVoters());
+        return new AdmissionProgress(noVoteReason(node, sights), byClock && !sights.haveEnoughVoters());
     }
 
-    private String reason(int node, Sights sights) {
+    private String noVoteReason(int node, Sights observations) {
         List<String> missing = clusters.stream()
                 .skip(1)
-                .filter(cluster -> !hasSigned(cluster, sights))
+                .filter(cluster -> !hasClusterConfirmed(cluster, observations))
                 .toList();
-        return sights.haveEnoughVoters() || !sights.areUnanimous() || missing.isEmpty()
-                ? sights.objection(node)
+        return observations.haveEnoughVoters() || !observations.areUnanimous() || missing.isEmpty()
+                ? observations.objection(node)
                 : "it waits until cluster " + missing.getFirst() + " reaches the same servers";
     }
 
@@ -199,13 +199,13 @@ final class Membership {
      * Returns the member that the new server is to become. Empty if another server's record may be newer than the probe
      * of this one.
      */
-    private Optional<Candidate> candidate(int node, Reply.Forgotten loss, Sights sights) {
-        Place place = places.get(node);
-        Member member = sights.latest().at(node);
-        if (!member.generation().equals(loss.nonce()) || !sights.isOnlyOfItsTurn(node, member)) {
+    private Optional<Candidate> findOrCreateCandidate(int node, Reply.Forgotten loss, Sights sights) {
+        NodeState nodeState = nodeStates.get(node);
+        Member member = sights.latestMembers().memberAt(node);
+        if (!member.generation().equals(loss.nonce()) || !sights.isUniqueInEpoch(node, member)) {
             if (member.turn()
                     > Math.max(
-                            place.turnBefore, sights.at(node).members().at(node).turn())) {
+                            nodeState.epochBeforeProbe, sights.probeResultAt(node).members().memberAt(node).turn())) {
                 return Optional.empty();
             }
             // With few voters, the latest epoch may be known only to servers that have left. Such a server would
@@ -213,22 +213,22 @@ final class Membership {
             long clock = sights.haveEnoughVoters() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
-        Candidate known = place.candidate;
+        Candidate known = nodeState.candidate;
         if (known == null || !known.member.equals(member)) {
-            place.candidate = new Candidate(member, engine.now());
+            nodeState.candidate = new Candidate(member, engine.now());
         }
-        return Optional.ofNullable(place.candidate);
+        return Optional.ofNullable(nodeState.candidate);
     }
 
     /**
      * Makes each responding server record this member for the node index, unless it already has that epoch or a later
      * one.
      */
-    private void enter(int place, Member member, Sights sights) {
-        for (int node = 0; node < places.size(); node++) {
-            Sight sight = sights.at(node);
-            if (!sight.generation().isEmpty() && sight.members().at(place).turn() < member.turn()) {
-                change(node, new Change.Enter(place, sight.members().at(place), member));
+    private void recordMemberOnServers(int place, Member member, Sights sights) {
+        for (int node = 0; node < nodeStates.size(); node++) {
+            Sight sight = sights.probeResultAt(node);
+            if (!sight.generation().isEmpty() && sight.members().memberAt(place).turn() < member.turn()) {
+                applyChangeAndProbe(node, new Change.Enter(place, sight.members().memberAt(place), member));
             }
         }
     }
@@ -239,20 +239,20 @@ final class Membership {
      */
     private boolean isRecordedLongEnough(int node, Candidate candidate, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
-        others(node)
-                .forEach(other -> sights.counted(other)
-                        .filter(voter -> voter.members().at(node).equals(candidate.member))
+        otherNodes(node)
+                .forEach(other -> sights.countedVoter(other)
+                        .filter(voter -> voter.members().memberAt(node).equals(candidate.member))
                         .map(Voter::generation)
                         .ifPresent(generation -> recorders.put(
                                 other,
-                                candidate.recordedAt.computeIfAbsent(other + "/" + generation, _ -> engine.now()))));
-        int needed = rules.recordsNeeded(places.size());
+                                candidate.recordedAtByVoter.computeIfAbsent(other + "/" + generation, _ -> engine.now()))));
+        int needed = rules.votersNeededToReplace(nodeStates.size());
         return recorders.values().stream().anyMatch(begin -> {
             List<Integer> early = recorders.keySet().stream()
                     .filter(other -> begin.leastSince(recorders.getOrDefault(other, begin)) >= 0)
                     .toList();
             return early.size() >= needed
-                    && looksAfter(rules.quarantineFrom(candidate.lostAt, begin), longest, early) >= needed;
+                    && countProbesAfterQuarantine(rules.replacementQuarantineStart(candidate.dataLossSeenAt, begin), maxLeaseNanos, early) >= needed;
         });
     }
 
@@ -260,104 +260,104 @@ final class Membership {
      * Tracks since when all servers and clusters have agreed, for the <i>start</i> rule. A probe without a response
      * does not restart that wait, because epochs never decrease.
      */
-    private void noteAgreement(Sights sights) {
-        boolean isAnyRefused = all().anyMatch(node -> sights.at(node).status() instanceof Reply.NoVote);
+    private void updateAgreement(Sights sights) {
+        boolean isAnyRefused = allNodes().anyMatch(node -> sights.probeResultAt(node).status() instanceof Reply.NoVote);
         if (isAgreed(sights)) {
-            if (agreement == null || !agreement.members.equals(sights.latest()) || !agreement.is(signature())) {
-                agreement = new Agreement(sights.latest(), signature(), engine.now());
+            if (agreement == null || !agreement.members.equals(sights.latestMembers()) || !agreement.hasSignature(signature())) {
+                agreement = new Agreement(sights.latestMembers(), signature(), engine.now());
             }
-        } else if (isAnyRefused || (agreement != null && !signature().isEmpty() && !agreement.is(signature()))) {
+        } else if (isAnyRefused || (agreement != null && !signature().isEmpty() && !agreement.hasSignature(signature()))) {
             agreement = null;
         }
     }
 
     private boolean isAgreed(Sights sights) {
         int signed = (int)
-                clusters.stream().filter(cluster -> hasSigned(cluster, sights)).count();
-        return sights.areUnanimous() && rules.isAgreed(signed, clusters.size());
+                clusters.stream().filter(cluster -> hasClusterConfirmed(cluster, sights)).count();
+        return sights.areUnanimous() && rules.haveAllClustersConfirmed(signed, clusters.size());
     }
 
-    private boolean hasSigned(String cluster, Sights sights) {
+    private boolean hasClusterConfirmed(String cluster, Sights sights) {
         String signature = signature();
-        return all().allMatch(node -> places.get(node).signature.equals(signature)
-                && sights.at(node).signed().contains(cluster));
+        return allNodes().allMatch(node -> nodeStates.get(node).lastProbeSignature.equals(signature)
+                && sights.probeResultAt(node).signed().contains(cluster));
     }
 
     private boolean isAgreedLongEnough(Sights sights) {
         Agreement agreed = agreement;
         return agreed != null
                 && isAgreed(sights)
-                && looksAfter(
+                && countProbesAfterQuarantine(
                                 agreed.since,
-                                rules.quarantineToStart(longest),
-                                all().boxed().toList())
-                        == places.size();
+                                rules.bootstrapQuarantineNanos(maxLeaseNanos),
+                                allNodes().boxed().toList())
+                        == nodeStates.size();
     }
 
     /**
      * Counts the nodes whose last probe was sent after the quarantine ended. Only such a probe shows all fencing tokens
      * from before it. If the quarantine has ended, probes the other nodes again.
      */
-    private int looksAfter(Tick begin, long quarantine, List<Integer> nodes) {
+    private int countProbesAfterQuarantine(Tick begin, long quarantine, List<Integer> nodes) {
         double drift = engine.environment.drift();
         int after = 0;
         for (int node : nodes) {
-            if (rules.quarantineOver(begin, places.get(node).lookedAt, quarantine, drift)) {
+            if (rules.isQuarantineOver(begin, nodeStates.get(node).lastProbeSentAt, quarantine, drift)) {
                 after++;
-            } else if (rules.quarantineOver(begin, engine.now(), quarantine, drift)) {
-                lookAgain.accept(node);
+            } else if (rules.isQuarantineOver(begin, engine.now(), quarantine, drift)) {
+                probeNow.accept(node);
             }
         }
         return after;
     }
 
     private void admit(int node, Reply.Forgotten loss, Sights sights) {
-        long read = all().mapToLong(each -> sights.at(each).max()).max().orElse(0);
-        long floor = rules.floor(read, loss.max(), engine.environment.wallMicros());
-        var admit = new Request.Admit(loss.run(), loss.nonce(), floor, engine.longestLease.toMillis(), loss.durable());
-        change(node, new Change.Admit(admit, sights.at(node).members(), sights.inherited()));
+        long read = allNodes().mapToLong(each -> sights.probeResultAt(each).greatestToken()).max().orElse(0);
+        long floor = rules.tokenFloor(read, loss.max(), engine.environment.wallMicros());
+        var admit = new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
+        applyChangeAndProbe(node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersToInherit()));
     }
 
     /** The state of one node index: its last probe, and the new server that waits for admission there. */
-    private static final class Place {
-        private Tick lookedAt;
+    private static final class NodeState {
+        private Tick lastProbeSentAt;
         /**
          * When the last probe was sent that did not continue a dispute about the server. The age of a dispute counts
          * from here.
          */
-        private Tick undisputedAt;
+        private Tick disputeStartedAt;
 
-        private String signature = "";
+        private String lastProbeSignature = "";
         /**
          * The latest epoch that this process knew when it sent the probe. The server that responded is not older than
          * that epoch.
          */
-        private long turnBefore;
+        private long epochBeforeProbe;
 
         private @Nullable Candidate candidate;
 
-        Place(Tick now) {
-            this.lookedAt = now;
-            this.undisputedAt = now;
+        NodeState(Tick now) {
+            this.lastProbeSentAt = now;
+            this.disputeStartedAt = now;
         }
     }
 
     /**
      * A new server that waits for admission.
      *
-     * @param lostAt when this process made the server a candidate, after seeing its data loss
-     * @param recordedAt when this process first saw each voter record the member, keyed by the voter's node index and
+     * @param dataLossSeenAt when this process made the server a candidate, after seeing its data loss
+     * @param recordedAtByVoter when this process first saw each voter record the member, keyed by the voter's node index and
      *     generation
      */
-    private record Candidate(Member member, Tick lostAt, Map<String, Tick> recordedAt) {
-        Candidate(Member member, Tick lostAt) {
-            this(member, lostAt, new LruMap<>(64));
+    private record Candidate(Member member, Tick dataLossSeenAt, Map<String, Tick> recordedAtByVoter) {
+        Candidate(Member member, Tick dataLossSeenAt) {
+            this(member, dataLossSeenAt, new LruMap<>(64));
         }
     }
 
     /** A membership on which all servers and all clusters agree, and the time since when they have. */
     private record Agreement(Members members, String signature, Tick since) {
-        boolean is(String other) {
+        boolean hasSignature(String other) {
             return signature.equals(other);
         }
     }

@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The operator may know that the leases in use are shorter, and then shortens the wait; see {@link EarlyAdmission}.
  * On external nodes, {@link Membership} replaces (b) and (c). During its quarantine, an empty node stores renewals,
- * which {@linkplain SafetyRules#mayExtend extend} its earlier votes but create none.
+ * which {@linkplain SafetyRules#mayExtendVote extend} its earlier votes but create none.
  *
  * <p><b>Invariants.</b> Mutual exclusion holds, because every lease that the node has forgotten expires before it votes
  * again. Under (b), tokens keep increasing, because the floor is read after the quarantine, from enough nodes to
@@ -54,32 +54,32 @@ import org.jspecify.annotations.Nullable;
 final class Quarantine {
 
     /** The interval between status requests to a node that does not vote. */
-    private static final long EVERY = Duration.ofSeconds(1).toNanos();
+    private static final long NON_VOTING_POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
     /**
      * The interval between status requests to a voting node. It can be longer, because any reply without a vote
      * triggers a status request at once.
      */
-    private static final long EVERY_WHILE_VOTING = Duration.ofSeconds(4).toNanos();
+    private static final long VOTING_POLL_INTERVAL_NANOS = Duration.ofSeconds(4).toNanos();
 
     private final Engine engine;
     private final SafetyRules rules;
     private final Environment environment;
-    private final List<Node> nodes = new ArrayList<>();
+    private final List<TrackedNode> nodes = new ArrayList<>();
     private final Optional<Membership> membership;
     private final IntConsumer onVoting;
     private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
-    private final Serial notices;
+    private final Serial observerEvents;
 
     /**
      * A random factor for the poll intervals. It is the same for all nodes, so that their polls need one wake-up, and
      * differs between processes, to spread the load.
      */
-    private final double jitter;
+    private final double jitterFactor;
 
     private boolean started;
-    private @Nullable EarlyAdmission early;
-    private volatile Optional<Instant> quorumAt = Optional.empty();
+    private @Nullable EarlyAdmission earlyAdmission;
+    private volatile Optional<Instant> expectedQuorumTime = Optional.empty();
 
     /** A snapshot of all nodes' status for readers outside of engine tasks. It is replaced with each change. */
     private volatile List<NodeStatus> status;
@@ -94,14 +94,14 @@ final class Quarantine {
      */
     Quarantine(Engine engine, List<String> clusters, IntConsumer onVoting) {
         this.engine = engine;
-        this.membership = engine.servers.map(servers -> new Membership(engine, servers, clusters, this::askAgain));
+        this.membership = engine.servers.map(externalServerTracker -> new Membership(engine, externalServerTracker, clusters, this::requestStatusNow));
         this.onVoting = onVoting;
-        this.notices = new Serial(engine.environment, Long.MAX_VALUE);
+        this.observerEvents = new Serial(engine.environment, Long.MAX_VALUE);
         this.rules = engine.rules;
         this.environment = engine.environment;
-        this.jitter = 0.875 + environment.random().nextDouble() / 4;
-        for (int node = 0; node < engine.nodes(); node++) {
-            nodes.add(new Node(node));
+        this.jitterFactor = 0.875 + environment.random().nextDouble() / 4;
+        for (int node = 0; node < engine.nodeCount(); node++) {
+            nodes.add(new TrackedNode(node));
         }
         this.status = nodes.stream().map(this::status).toList();
     }
@@ -117,19 +117,19 @@ final class Quarantine {
 
     /** When a quorum will probably vote again. See {@link Redlock#quorumExpectedAt}. */
     Optional<Instant> quorumExpectedAt() {
-        return quorumAt;
+        return expectedQuorumTime;
     }
 
-    private NodeStatus status(Node node) {
-        return new NodeStatus(engine.address(node.index), node.state, node.reason, node.recoveredByClock);
+    private NodeStatus status(TrackedNode node) {
+        return new NodeStatus(engine.address(node.index), node.state, node.reason, node.wallClockAdmissionCount);
     }
 
     /** Begins to poll the status of each node, until the engine is closed. */
     void start() {
-        nodes.forEach(node -> engine.onConnection(node.index, () -> askAgain(node.index)));
+        nodes.forEach(node -> engine.onConnectionChange(node.index, () -> requestStatusNow(node.index)));
         engine.run(() -> {
             started = true;
-            nodes.forEach(this::ask);
+            nodes.forEach(this::requestStatus);
         });
     }
 
@@ -145,78 +145,78 @@ final class Quarantine {
 
     /** Updates the clusters that share external nodes. See {@link Redlock#shareWith}. */
     void shareWith(List<String> clusters) {
-        membership.ifPresent(members -> members.shareWith(clusters));
+        membership.ifPresent(members -> members.setClusters(clusters));
     }
 
     /** Enables shortened quarantines. See {@link Redlock#admitEarly}. */
-    void admitEarly(EarlyAdmission knowledge) {
-        early = knowledge;
+    void admitEarly(EarlyAdmission admission) {
+        earlyAdmission = admission;
     }
 
     private void notifyObservers() {
-        List<NodeStatus> now = status;
+        List<NodeStatus> snapshot = status;
         List<Consumer<List<NodeStatus>>> all = List.copyOf(observers);
-        notices.add(() -> all.forEach(each -> each.accept(now)));
-        engine.callBack(notices::drain);
+        observerEvents.add(() -> all.forEach(each -> each.accept(snapshot)));
+        engine.runCallback(observerEvents::drain);
     }
 
     /** Handles a node that did not vote or did not respond: if it was voting until now, requests its status at once. */
-    void recheck(int index) {
+    void recheckStatus(int index) {
         if (!started && membership.isPresent()) {
-            ask(nodes.get(index)); // An external node's votes count only after its first probe.
+            requestStatus(nodes.get(index)); // An external node's votes count only after its first probe.
         } else if (nodes.get(index).state == State.VOTING) {
-            askAgain(index);
+            requestStatusNow(index);
         }
     }
 
     /** Requests the status now, because the node's connection has changed or its quarantine may be over. */
-    private void askAgain(int index) {
+    private void requestStatusNow(int index) {
         if (started && !engine.isClosed()) {
-            ask(nodes.get(index));
+            requestStatus(nodes.get(index));
         }
     }
 
-    private void ask(Node node) {
-        if (node.asked) {
+    private void requestStatus(TrackedNode node) {
+        if (node.isStatusRequestInFlight) {
             return;
         }
-        node.asked = true;
-        node.next.cancel();
+        node.isStatusRequestInFlight = true;
+        node.pollTimer.cancel();
         Tick startedAt = engine.now();
         Consumer<Reply> onReply = reply -> {
             onStatus(node, reply);
-            node.asked = false;
-            long left = (long) (pause(node.state) * jitter) - engine.now().mostSince(startedAt);
-            node.next = engine.after(Math.max(left, 0), () -> ask(node));
+            node.isStatusRequestInFlight = false;
+            long left = (long) (pollIntervalNanos(node.state) * jitterFactor) - engine.now().mostSince(startedAt);
+            node.pollTimer = engine.schedule(Math.max(left, 0), () -> requestStatus(node));
         };
         membership.ifPresentOrElse(
-                members -> members.look(node.index, newNonce(), onReply),
-                () -> engine.ask(node.index, new Request.Status(newNonce()), onReply));
+                members -> members.probe(node.index, newNonce(), onReply),
+                () -> engine.send(node.index, new Request.Status(newNonce()), onReply));
     }
 
-    private long pause(State state) {
+    private long pollIntervalNanos(State state) {
         return membership.isPresent()
-                ? membership.get().pause(state)
-                : state == State.VOTING ? EVERY_WHILE_VOTING : EVERY;
+                ? membership.get().probeIntervalNanos(state)
+                : state == State.VOTING ? VOTING_POLL_INTERVAL_NANOS : NON_VOTING_POLL_INTERVAL_NANOS;
     }
 
-    private void onStatus(Node node, Reply reply) {
+    private void onStatus(TrackedNode node, Reply reply) {
         State before = node.state;
         switch (reply) {
             case Reply.Admitted admitted -> {
-                node.state(State.VOTING, "");
-                node.watch = null;
-                node.remember(admitted.generation(), admitted.max());
+                node.setState(State.VOTING, "");
+                node.recovery = null;
+                node.rememberGeneration(admitted.generation(), admitted.max());
             }
-            case Reply.Forgotten forgotten -> recover(node, forgotten);
-            case Reply.NoVote(var reason) -> node.state(State.QUARANTINED, reason);
-            case Reply.Unreachable(var reason) -> node.state(State.UNREACHABLE, reason);
+            case Reply.Forgotten forgotten -> advanceRecovery(node, forgotten);
+            case Reply.NoVote(var reason) -> node.setState(State.QUARANTINED, reason);
+            case Reply.Unreachable(var reason) -> node.setState(State.UNREACHABLE, reason);
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
         }
         node.cause = node.state == State.UNREACHABLE ? engine.failureCause(node.index) : Optional.empty();
         failureCauses = nodes.stream().flatMap(each -> each.cause.stream()).toList();
         status = nodes.stream().map(this::status).toList();
-        quorumAt = expectQuorum();
+        expectedQuorumTime = estimateQuorumTime();
         if (node.state != before) {
             notifyObservers();
             if (node.state == State.VOTING) {
@@ -229,34 +229,34 @@ final class Quarantine {
     }
 
     /** Takes the next step towards admitting a node that has reported a restart or a data loss. */
-    private void recover(Node node, Reply.Forgotten loss) {
-        if (rules.mayReadmit(node.remembered, loss)) {
-            node.state(State.QUARANTINED, "restarted with its data; votes again soon");
-            String generation = node.remembered == null ? "" : node.remembered.generation();
-            long max = node.remembered == null ? 0 : node.remembered.max();
-            engine.ask(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
+    private void advanceRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
+        if (rules.mayReadmit(node.lastSeenGeneration, dataLoss)) {
+            node.setState(State.QUARANTINED, "restarted with its data; votes again soon");
+            String generation = node.lastSeenGeneration == null ? "" : node.lastSeenGeneration.generation();
+            long max = node.lastSeenGeneration == null ? 0 : node.lastSeenGeneration.greatestToken();
+            engine.send(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
             return;
         }
         if (membership.isPresent()) {
-            Membership.Progress progress = membership.get().advance(node.index, loss);
-            node.state(State.QUARANTINED, progress.reason());
-            node.recoveredByClock += progress.admittedByClock() ? 1 : 0;
+            Membership.AdmissionProgress progress = membership.get().advanceAdmission(node.index, dataLoss);
+            node.setState(State.QUARANTINED, progress.reason());
+            node.wallClockAdmissionCount += progress.admittedByClock() ? 1 : 0;
             return;
         }
-        Watch watch = node.watch;
-        if (watch == null || !rules.isSameLoss(watch.loss.run(), watch.loss.nonce(), loss)) {
-            watch = new Watch(loss, new QuarantineTimer(engine, early, () -> askAgain(node.index)));
-            node.watch = watch;
+        Recovery watch = node.recovery;
+        if (watch == null || !rules.isSameDataLoss(watch.dataLoss.run(), watch.dataLoss.nonce(), dataLoss)) {
+            watch = new Recovery(dataLoss, new QuarantineTimer(engine, earlyAdmission, () -> requestStatusNow(node.index)));
+            node.recovery = watch;
         }
-        watch.timer.readBound();
+        watch.timer.readLeaseBound();
         boolean over = watch.timer.isOver();
-        node.state(
+        node.setState(
                 State.QUARANTINED,
                 over
                         ? "the quarantine is over; reading the tokens of the other Redis nodes"
                         : "in quarantine, as it may have lost its data");
-        if (rules.mayReadFloor(over) && !watch.floorRead) {
-            readFloor(node, watch);
+        if (rules.mayReadFloor(over) && !watch.isReadingFloor) {
+            readTokenFloor(node, watch);
         }
     }
 
@@ -264,15 +264,15 @@ final class Quarantine {
      * Requests the greatest fencing token of every other node, from which the recovering node's token floor is
      * computed.
      */
-    private void readFloor(Node node, Watch watch) {
-        watch.floorRead = true;
-        watch.largest.clear();
-        watch.awaited = nodes.size() - 1;
-        watch.forgotten = 0;
-        for (Node other : nodes) {
+    private void readTokenFloor(TrackedNode node, Recovery watch) {
+        watch.isReadingFloor = true;
+        watch.greatestTokenByNode.clear();
+        watch.pendingReplies = nodes.size() - 1;
+        watch.nodesWithDataLoss = 0;
+        for (TrackedNode other : nodes) {
             if (other != node) {
-                engine.ask(
-                        other.index, new Request.Status(newNonce()), reply -> onFloorRead(node, watch, other, reply));
+                engine.send(
+                        other.index, new Request.Status(newNonce()), reply -> onFloorReply(node, watch, other, reply));
             }
         }
         if (nodes.size() == 1) {
@@ -280,14 +280,14 @@ final class Quarantine {
         }
     }
 
-    private void onFloorRead(Node node, Watch watch, Node other, Reply reply) {
+    private void onFloorReply(TrackedNode node, Recovery watch, TrackedNode other, Reply reply) {
         if (reply instanceof Reply.Admitted admitted) {
-            watch.largest.merge(other.index, admitted.max(), Math::max);
-        } else if (reply instanceof Reply.Forgotten loss && !rules.mayReadmit(other.remembered, loss)) {
-            watch.forgotten++;
+            watch.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
+        } else if (reply instanceof Reply.Forgotten dataLoss && !rules.mayReadmit(other.lastSeenGeneration, dataLoss)) {
+            watch.nodesWithDataLoss++;
         }
-        watch.awaited--;
-        if (watch.awaited == 0 && node.watch == watch) {
+        watch.pendingReplies--;
+        if (watch.pendingReplies == 0 && node.recovery == watch) {
             admitIfEnoughRead(node, watch);
         }
     }
@@ -296,29 +296,29 @@ final class Quarantine {
      * Admits the node if enough other nodes were read, or if the wait for them has timed out. Otherwise a later status
      * poll tries again.
      */
-    private void admitIfEnoughRead(Node node, Watch watch) {
+    private void admitIfEnoughRead(TrackedNode node, Recovery watch) {
         int size = nodes.size();
-        int responding = 1 + watch.largest.size() + watch.forgotten;
-        if (watch.largest.size() >= rules.floorReadsNeeded(size)) {
+        int responding = 1 + watch.greatestTokenByNode.size() + watch.nodesWithDataLoss;
+        if (watch.greatestTokenByNode.size() >= rules.floorReadsNeeded(size)) {
             admit(node, watch, 0);
         } else if (rules.mayAdmitByClock()
                 && watch.timer.mayAdmitByClock(responding < size ? 2 : 1, responding >= engine.quorum)) {
-            node.recoveredByClock++;
+            node.wallClockAdmissionCount++;
             status = nodes.stream().map(this::status).toList();
             admit(node, watch, watch.timer.clockLeadMicros());
         }
-        watch.floorRead = false;
+        watch.isReadingFloor = false;
     }
 
-    private void admit(Node node, Watch watch, long leadMicros) {
+    private void admit(TrackedNode node, Recovery watch, long leadMicros) {
         long read =
-                watch.largest.values().stream().mapToLong(Long::longValue).max().orElse(0);
-        Reply.Forgotten loss = watch.loss;
-        long floor = rules.floor(read, loss.max(), environment.wallMicros() + leadMicros);
-        long longest = engine.longestLease.toMillis();
-        engine.ask(
+                watch.greatestTokenByNode.values().stream().mapToLong(Long::longValue).max().orElse(0);
+        Reply.Forgotten dataLoss = watch.dataLoss;
+        long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + leadMicros);
+        long longest = engine.maxLeaseDuration.toMillis();
+        engine.send(
                 node.index,
-                new Request.Admit(loss.run(), loss.nonce(), floor, longest, loss.durable()),
+                new Request.Admit(dataLoss.run(), dataLoss.nonce(), floor, longest, dataLoss.durable()),
                 reply -> onAdmitted(node, reply));
     }
 
@@ -326,7 +326,7 @@ final class Quarantine {
      * Estimates when enough quarantines will have ended for a quorum to vote. Without a quorum, too few nodes can be
      * read, so the estimate assumes rule (c), admission by the wall clock.
      */
-    private Optional<Instant> expectQuorum() {
+    private Optional<Instant> estimateQuorumTime() {
         long missing = engine.quorum
                 - nodes.stream().filter(node -> node.state == State.VOTING).count();
         int times = nodes.stream().anyMatch(node -> node.state == State.UNREACHABLE) ? 2 : 1;
@@ -334,7 +334,7 @@ final class Quarantine {
                 ? Optional.empty()
                 : nodes.stream()
                         .filter(node -> node.state == State.QUARANTINED)
-                        .flatMap(node -> Stream.ofNullable(node.watch))
+                        .flatMap(node -> Stream.ofNullable(node.recovery))
                         .map(watch -> watch.timer.expectedEnd(times))
                         .sorted()
                         .skip(missing - 1)
@@ -345,9 +345,9 @@ final class Quarantine {
      * Requests the node's status right after its admission instead of at the next poll, because waiters wake up when
      * the node is seen to vote.
      */
-    private void onAdmitted(Node node, Reply reply) {
+    private void onAdmitted(TrackedNode node, Reply reply) {
         if (reply instanceof Reply.Done) {
-            askAgain(node.index);
+            requestStatusNow(node.index);
         }
     }
 
@@ -358,45 +358,45 @@ final class Quarantine {
     }
 
     /** This process's view of one Redis node. */
-    private static final class Node {
+    private static final class TrackedNode {
         private final int index;
         private State state = State.UNREACHABLE;
         private String reason = "status not known yet";
         private Optional<FailureCause> cause = Optional.empty();
-        private @Nullable RememberedGeneration remembered;
-        private @Nullable Watch watch;
-        private int recoveredByClock;
-        private boolean asked;
-        private Environment.Timer next = () -> {};
+        private @Nullable RememberedGeneration lastSeenGeneration;
+        private @Nullable Recovery recovery;
+        private int wallClockAdmissionCount;
+        private boolean isStatusRequestInFlight;
+        private Environment.Timer pollTimer = () -> {};
 
-        Node(int index) {
+        TrackedNode(int index) {
             this.index = index;
         }
 
-        void state(State now, String why) {
-            state = now;
+        void setState(State updated, String why) {
+            state = updated;
             reason = why;
         }
 
-        void remember(String generation, long max) {
-            RememberedGeneration known = remembered;
-            remembered = known != null && known.generation().equals(generation)
-                    ? new RememberedGeneration(generation, Math.max(known.max(), max))
+        void rememberGeneration(String generation, long max) {
+            RememberedGeneration known = lastSeenGeneration;
+            lastSeenGeneration = known != null && known.generation().equals(generation)
+                    ? new RememberedGeneration(generation, Math.max(known.greatestToken(), max))
                     : new RememberedGeneration(generation, max);
         }
     }
 
     /** The recovery from one data loss of a node: its quarantine timer, and the tokens read from the other nodes. */
-    private static final class Watch {
-        private final Reply.Forgotten loss;
+    private static final class Recovery {
+        private final Reply.Forgotten dataLoss;
         private final QuarantineTimer timer;
-        private final Map<Integer, Long> largest = new HashMap<>();
-        private boolean floorRead;
-        private int awaited;
-        private int forgotten;
+        private final Map<Integer, Long> greatestTokenByNode = new HashMap<>();
+        private boolean isReadingFloor;
+        private int pendingReplies;
+        private int nodesWithDataLoss;
 
-        Watch(Reply.Forgotten loss, QuarantineTimer timer) {
-            this.loss = loss;
+        Recovery(Reply.Forgotten dataLoss, QuarantineTimer timer) {
+            this.dataLoss = dataLoss;
             this.timer = timer;
         }
     }

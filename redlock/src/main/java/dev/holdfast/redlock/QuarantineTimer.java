@@ -15,23 +15,23 @@ import org.jspecify.annotations.Nullable;
 final class QuarantineTimer {
 
     private final Engine engine;
-    private final @Nullable EarlyAdmission early;
-    private final Runnable check;
-    private final Tick since;
-    private final Instant sinceWall;
-    private final long longest;
+    private final @Nullable EarlyAdmission earlyAdmission;
+    private final Runnable onPossiblyOver;
+    private final Tick startedAt;
+    private final Instant startedAtWallTime;
+    private final long maxLeaseNanos;
 
     /** The lease bound, which is the length of the quarantine. No lease that the node has forgotten is longer. */
-    private long bound;
+    private long leaseBoundNanos;
 
-    private boolean hasBound;
-    private boolean isAsking;
-    private Clock clock = Clock.REFUSED;
+    private boolean hasReadLeaseBound;
+    private boolean isQueryInFlight;
+    private WallClockPermission wallClockAdmission = WallClockPermission.REFUSED;
 
     /** Whether the node may be admitted early with a token floor from the wall clock. */
-    private enum Clock {
+    private enum WallClockPermission {
         /** The operator may allow it, but has not answered {@link EarlyAdmission#mayUseClock} yet. */
-        POSSIBLE,
+        UNDECIDED,
         ALLOWED,
         REFUSED
     }
@@ -39,95 +39,95 @@ final class QuarantineTimer {
     /**
      * Starts the quarantine now.
      *
-     * @param check runs when the quarantine may have ended
+     * @param onPossiblyOver runs when the quarantine may have ended
      */
-    QuarantineTimer(Engine engine, @Nullable EarlyAdmission early, Runnable check) {
+    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyAdmission, Runnable onPossiblyOver) {
         this.engine = engine;
-        this.early = early;
-        this.check = check;
-        this.since = engine.now();
-        this.sinceWall = Instant.EPOCH.plus(engine.environment.wallMicros(), ChronoUnit.MICROS);
-        this.longest = engine.longestLease.toNanos();
-        limit(longest);
+        this.earlyAdmission = earlyAdmission;
+        this.onPossiblyOver = onPossiblyOver;
+        this.startedAt = engine.now();
+        this.startedAtWallTime = Instant.EPOCH.plus(engine.environment.wallMicros(), ChronoUnit.MICROS);
+        this.maxLeaseNanos = engine.maxLeaseDuration.toNanos();
+        setLeaseBound(maxLeaseNanos);
     }
 
     /**
      * Requests the lease bound from the operator, unless it is already known. It is read after the data loss was seen,
      * so it covers every lease that the node has forgotten.
      */
-    void readBound() {
-        if (early != null && !hasBound) {
-            ask(early::readBound, read -> {
-                hasBound = true;
-                if (read.duration().compareTo(engine.longestLease) < 0) {
-                    clock = read.alsoByClock() ? Clock.POSSIBLE : Clock.REFUSED;
-                    limit(read.duration().toNanos());
+    void readLeaseBound() {
+        if (earlyAdmission != null && !hasReadLeaseBound) {
+            queryOperator(earlyAdmission::readBound, read -> {
+                hasReadLeaseBound = true;
+                if (read.duration().compareTo(engine.maxLeaseDuration) < 0) {
+                    wallClockAdmission = read.alsoByClock() ? WallClockPermission.UNDECIDED : WallClockPermission.REFUSED;
+                    setLeaseBound(read.duration().toNanos());
                 }
             });
         }
     }
 
-    private void limit(long nanos) {
-        bound = nanos;
-        engine.after(Math.max(1, withDrift(nanos) - watchedFor()), check);
+    private void setLeaseBound(long nanos) {
+        leaseBoundNanos = nanos;
+        engine.schedule(Math.max(1, addDriftMargin(nanos) - elapsedNanos()), onPossiblyOver);
     }
 
-    private long withDrift(long nanos) {
+    private long addDriftMargin(long nanos) {
         return (long) (nanos * (1.001 + engine.environment.drift()));
     }
 
-    private long watchedFor() {
-        return engine.now().leastSince(since);
+    private long elapsedNanos() {
+        return engine.now().leastSince(startedAt);
     }
 
-    private boolean hasLasted(long nanos) {
-        return engine.rules.quarantineOver(since, engine.now(), nanos, engine.environment.drift());
+    private boolean hasElapsed(long nanos) {
+        return engine.rules.isQuarantineOver(startedAt, engine.now(), nanos, engine.environment.drift());
     }
 
     /** Whether every lease that the node has forgotten has expired. */
     boolean isOver() {
-        return hasLasted(bound);
+        return hasElapsed(leaseBoundNanos);
     }
 
     /**
      * Whether to admit the node with a token floor from the wall clock, because too few other nodes can be read.
      *
-     * @param times how many quarantine periods must have passed
-     * @param givesQuorum whether a quorum of nodes responds. Otherwise an early admission gains nothing
+     * @param periods how many quarantine periods must have passed
+     * @param quorumResponds whether a quorum of nodes responds. Otherwise an early admission gains nothing
      */
-    boolean mayAdmitByClock(int times, boolean givesQuorum) {
-        if (hasLasted(times * longest)) {
+    boolean mayAdmitByClock(int periods, boolean quorumResponds) {
+        if (hasElapsed(periods * maxLeaseNanos)) {
             return true;
         }
-        if (early == null || !givesQuorum || !hasLasted(times * bound)) {
+        if (earlyAdmission == null || !quorumResponds || !hasElapsed(periods * leaseBoundNanos)) {
             return false;
         }
-        if (clock == Clock.POSSIBLE) {
-            Duration watched = Duration.ofNanos(watchedFor());
-            ask(() -> early.mayUseClock(watched), isAllowed -> {
-                clock = isAllowed ? Clock.ALLOWED : Clock.REFUSED;
-                check.run();
+        if (wallClockAdmission == WallClockPermission.UNDECIDED) {
+            Duration watched = Duration.ofNanos(elapsedNanos());
+            queryOperator(() -> earlyAdmission.mayUseClock(watched), isAllowed -> {
+                wallClockAdmission = isAllowed ? WallClockPermission.ALLOWED : WallClockPermission.REFUSED;
+                onPossiblyOver.run();
             });
         }
-        return clock == Clock.ALLOWED;
+        return wallClockAdmission == WallClockPermission.ALLOWED;
     }
 
     /** How far the token floor is set ahead of the wall clock, to make up for a shortened quarantine. */
     long clockLeadMicros() {
-        return engine.rules.clockLeadMicros(watchedFor(), longest);
+        return engine.rules.clockLeadMicros(elapsedNanos(), maxLeaseNanos);
     }
 
     /** Estimates the wall time at which {@link #mayAdmitByClock} becomes true. For display only. */
-    Instant expectedEnd(int times) {
-        return sinceWall.plusNanos(withDrift(times * (clock == Clock.REFUSED ? longest : bound)));
+    Instant expectedEnd(int periods) {
+        return startedAtWallTime.plusNanos(addDriftMargin(periods * (wallClockAdmission == WallClockPermission.REFUSED ? maxLeaseNanos : leaseBoundNanos)));
     }
 
-    private <T> void ask(Supplier<CompletionStage<T>> request, Consumer<T> onResponse) {
-        if (!isAsking) {
-            isAsking = true;
-            engine.callBack(() -> request.get()
+    private <T> void queryOperator(Supplier<CompletionStage<T>> request, Consumer<T> onResponse) {
+        if (!isQueryInFlight) {
+            isQueryInFlight = true;
+            engine.runCallback(() -> request.get()
                     .whenComplete((response, failure) -> engine.run(() -> {
-                        isAsking = false;
+                        isQueryInFlight = false;
                         if (failure == null) {
                             onResponse.accept(response);
                         }

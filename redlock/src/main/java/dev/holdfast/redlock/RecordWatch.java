@@ -17,11 +17,11 @@ final class RecordWatch {
 
     private final SafetyRules rules;
     private final int quorum;
-    private final @Nullable Observation[] seen;
-    private final long[] numbers;
+    private final @Nullable Observation[] observations;
+    private final long[] tokensByNode;
 
     /** When each node last reported its record; null if it has failed to vote since then. */
-    private final @Nullable Tick[] shownAt;
+    private final @Nullable Tick[] lastReportedAt;
 
     /** A lower bound for the time of the last renewal that this process observed; null if it observed none. */
     private @Nullable Tick renewedAfter;
@@ -29,53 +29,53 @@ final class RecordWatch {
     RecordWatch(SafetyRules rules, int nodes) {
         this.rules = rules;
         this.quorum = rules.quorum(nodes);
-        this.seen = new @Nullable Observation[nodes];
-        this.numbers = new long[nodes];
-        this.shownAt = new @Nullable Tick[nodes];
+        this.observations = new @Nullable Observation[nodes];
+        this.tokensByNode = new long[nodes];
+        this.lastReportedAt = new @Nullable Tick[nodes];
     }
 
     /**
      * Stores the record that a node has reported.
      *
-     * @param number the lock's greatest fencing token on that node
+     * @param nodeToken the lock's greatest fencing token on that node
      */
-    void saw(int node, LockRecord record, long number, Tick now) {
-        Observation before = seen[node];
-        Tick shownBefore = shownAt[node];
+    void recordObservation(int node, LockRecord record, long nodeToken, Tick now) {
+        Observation before = observations[node];
+        Tick shownBefore = lastReportedAt[node];
         if (before != null
                 && shownBefore != null
                 && before.record().attempt().equals(record.attempt())
                 && before.record().operation() != record.operation()) {
             renewedAfter = shownBefore;
         }
-        seen[node] = rules.observe(before, record, now);
-        numbers[node] = number;
-        shownAt[node] = now;
+        observations[node] = rules.observe(before, record, now);
+        tokensByNode[node] = nodeToken;
+        lastReportedAt[node] = now;
     }
 
     /**
      * Marks the node as unavailable until it reports its record again. The time for which that record has been
      * unchanged keeps running.
      */
-    void gaveNoVote(int node) {
-        shownAt[node] = null;
+    void markUnavailable(int node) {
+        lastReportedAt[node] = null;
     }
 
     /** Whether any node showed a record that is not free. */
-    boolean isAnyTaken() {
-        return Arrays.stream(seen).anyMatch(at -> at != null && !at.record().isFree());
+    boolean isTakenOnAnyNode() {
+        return Arrays.stream(observations).anyMatch(at -> at != null && !at.record().isFree());
     }
 
     /**
      * Returns the evidence that a request needs to replace an expired holder: the node's record, and how long it has
      * been unchanged.
      */
-    Request.Witness proof(int node, Tick now) {
-        Observation at = seen[node];
+    Request.Witness expiryWitness(int node, Tick now) {
+        Observation at = observations[node];
         return at == null || at.record().isFree()
                 ? Request.Witness.NOTHING
                 : new Request.Witness(
-                        at.record().attempt(), at.record().operation(), rules.watchedFor(at.since(), now) / 1_000_000);
+                        at.record().attempt(), at.record().operation(), rules.contenderElapsedNanos(at.unchangedSince(), now) / 1_000_000);
     }
 
     /**
@@ -84,23 +84,23 @@ final class RecordWatch {
      *
      * @param from older observations are ignored
      */
-    long untilTakeable(String waiter, Tick from, Tick now) {
-        long[] left = new long[seen.length];
-        for (int node = 0; node < seen.length; node++) {
-            Observation at = shownSince(node, from);
+    long nanosUntilAcquirable(String waiterId, Tick from, Tick now) {
+        long[] left = new long[observations.length];
+        for (int node = 0; node < observations.length; node++) {
+            Observation at = observationSince(node, from);
             left[node] = at == null
                     ? Long.MAX_VALUE
-                    : at.record().isFree() || at.record().isReservedFor(waiter)
+                    : at.record().isFree() || at.record().isReservedFor(waiterId)
                             ? 0
-                            : Math.max(0, at.record().leaseMillis() * 1_000_000 - rules.watchedFor(at.since(), now));
+                            : Math.max(0, at.record().leaseMillis() * 1_000_000 - rules.contenderElapsedNanos(at.unchangedSince(), now));
         }
         Arrays.sort(left);
         return left[quorum - 1];
     }
 
     /** Whether any node has reserved the lock for this waiter. */
-    boolean isReservedFor(String waiter) {
-        return Arrays.stream(seen).anyMatch(at -> at != null && at.record().isReservedFor(waiter));
+    boolean isReservedFor(String waiterId) {
+        return Arrays.stream(observations).anyMatch(at -> at != null && at.record().isReservedFor(waiterId));
     }
 
     /** Whether any node showed a renewal of the record since {@code from}. */
@@ -109,22 +109,22 @@ final class RecordWatch {
     }
 
     /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code from}. */
-    Optional<String> holdingAttempt(Tick from) {
-        for (int node = 0; node < seen.length; node++) {
-            Observation at = shownSince(node, from);
-            if (at != null && at.record().isHeld() && count(at.record().attempt(), from, 0) >= quorum) {
+    Optional<String> holderAttemptId(Tick from) {
+        for (int node = 0; node < observations.length; node++) {
+            Observation at = observationSince(node, from);
+            if (at != null && at.record().isHeld() && countNodesShowing(at.record().attempt(), from, 0) >= quorum) {
                 return Optional.of(at.record().attempt());
             }
         }
         return Optional.empty();
     }
 
-    /** The holder that made {@link #holdingAttempt}. Its fencing token is 0 unless a quorum reports the same token. */
+    /** The holder that made {@link #holderAttemptId}. Its fencing token is 0 unless a quorum reports the same token. */
     Optional<Holder> holder(Tick from) {
-        return holdingAttempt(from).map(attempt -> {
+        return holderAttemptId(from).map(attempt -> {
             long token = 0;
-            for (int node = 0; node < seen.length && token == 0; node++) {
-                token = numbers[node] > 0 && count(attempt, from, numbers[node]) >= quorum ? numbers[node] : 0;
+            for (int node = 0; node < observations.length && token == 0; node++) {
+                token = tokensByNode[node] > 0 && countNodesShowing(attempt, from, tokensByNode[node]) >= quorum ? tokensByNode[node] : 0;
             }
             return new Holder(attempt.substring(attempt.indexOf('@') + 1), token);
         });
@@ -134,12 +134,12 @@ final class RecordWatch {
      * Whether a quorum shows a holder whose lease is unexpired by the wall clock. A renewal time that is half a lease
      * or more in the future indicates clock skew, and is ignored.
      */
-    boolean isInTime(Tick from, long wallMicros) {
-        Optional<String> holding = holdingAttempt(from);
-        for (int node = 0; node < seen.length && holding.isPresent(); node++) {
-            Observation at = shownSince(node, from);
+    boolean isLeaseUnexpiredByWallClock(Tick from, long wallMicros) {
+        Optional<String> holding = holderAttemptId(from);
+        for (int node = 0; node < observations.length && holding.isPresent(); node++) {
+            Observation at = observationSince(node, from);
             if (at != null && at.record().attempt().equals(holding.get())) {
-                long age = wallMicros - RenewalTime.of(at.record(), numbers[node], seen.length);
+                long age = wallMicros - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observations.length);
                 long lease = at.record().leaseMillis() * 1000;
                 if (age > -lease / 2 && age < lease) {
                     return true;
@@ -153,9 +153,9 @@ final class RecordWatch {
      * Returns the remaining milliseconds of {@code keepFor} if a node has reported a kept record since {@code from};
      * otherwise 0.
      */
-    long keptMillis(Tick from, long wallMillis) {
-        for (int node = 0; node < seen.length; node++) {
-            Observation at = shownSince(node, from);
+    long remainingKeepForMillis(Tick from, long wallMillis) {
+        for (int node = 0; node < observations.length; node++) {
+            Observation at = observationSince(node, from);
             if (at != null && at.record().isKept()) {
                 // Clamped, because the former holder's wall clock may differ from ours.
                 long longest = Math.max(1, at.record().leaseMillis());
@@ -166,18 +166,18 @@ final class RecordWatch {
     }
 
     /** Counts the nodes that show this attempt with this fencing token. The token 0 matches any token. */
-    private int count(String attempt, Tick from, long number) {
+    private int countNodesShowing(String attempt, Tick from, long nodeToken) {
         int nodes = 0;
-        for (int node = 0; node < seen.length; node++) {
-            Observation at = shownSince(node, from);
+        for (int node = 0; node < observations.length; node++) {
+            Observation at = observationSince(node, from);
             boolean shows = at != null && at.record().attempt().equals(attempt);
-            nodes += shows && (number == 0 || numbers[node] == number) ? 1 : 0;
+            nodes += shows && (nodeToken == 0 || tokensByNode[node] == nodeToken) ? 1 : 0;
         }
         return nodes;
     }
 
-    private @Nullable Observation shownSince(int node, Tick from) {
-        Tick shown = shownAt[node];
-        return shown != null && shown.leastSince(from) >= 0 ? seen[node] : null;
+    private @Nullable Observation observationSince(int node, Tick from) {
+        Tick shown = lastReportedAt[node];
+        return shown != null && shown.leastSince(from) >= 0 ? observations[node] : null;
     }
 }

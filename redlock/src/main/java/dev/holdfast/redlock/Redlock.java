@@ -29,15 +29,15 @@ public final class Redlock implements AutoCloseable {
     // This class is only the public facade. Attempt implements the algorithm, and Engine runs it.
 
     /** A valid holder name. The length allows for a pod name, a dot and a cluster name. */
-    private static final Pattern HOLDER = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,317}");
+    private static final Pattern VALID_HOLDER_NAME = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,317}");
 
-    private static final Pattern CLUSTER = Pattern.compile("[a-z0-9][-a-z0-9]{0,62}");
+    private static final Pattern VALID_CLUSTER_NAME = Pattern.compile("[a-z0-9][-a-z0-9]{0,62}");
 
     private final Optional<String> cluster;
     private final Engine engine;
-    private final Claims claims;
-    private final Contenders contenders;
-    private final QueueReader queues;
+    private final ClaimRegistry claimRegistry;
+    private final ContenderContext contenders;
+    private final QueueReader queueReader;
     private final Quarantine quarantine;
 
     /**
@@ -55,7 +55,7 @@ public final class Redlock implements AutoCloseable {
             Duration longestLease,
             Environment environment,
             RedlockObserver observer) {
-        this(nodes, holder, longestLease, environment, observer, SafetyRules.ALL, Membership.ONE_CLUSTER);
+        this(nodes, holder, longestLease, environment, observer, SafetyRules.DEFAULT, Membership.SINGLE_CLUSTER);
     }
 
     /**
@@ -77,12 +77,12 @@ public final class Redlock implements AutoCloseable {
         if (holder.isEmpty()) {
             throw new IllegalArgumentException("the holder has no name; use the name of its pod or process");
         }
-        String name = holder + '.' + checked(clusters).getFirst();
-        return new Redlock(nodes, name, longestLease, environment, observer, SafetyRules.ALL, clusters);
+        String name = holder + '.' + validateClusters(clusters).getFirst();
+        return new Redlock(nodes, name, longestLease, environment, observer, SafetyRules.DEFAULT, clusters);
     }
 
-    private static List<String> checked(List<String> clusters) {
-        if (clusters.isEmpty() || !clusters.stream().allMatch(CLUSTER.asMatchPredicate())) {
+    private static List<String> validateClusters(List<String> clusters) {
+        if (clusters.isEmpty() || !clusters.stream().allMatch(VALID_CLUSTER_NAME.asMatchPredicate())) {
             throw new IllegalArgumentException("clusters " + clusters
                     + ": name at least one, each with up to 63 lower-case letters, digits and '-'");
         }
@@ -105,30 +105,30 @@ public final class Redlock implements AutoCloseable {
         if (nodes.size() % 2 == 0 || nodes.size() > 9) {
             throw new IllegalArgumentException(nodes.size() + " Redis nodes; use 1, 3, 5, 7 or 9");
         }
-        if (!HOLDER.matcher(holder).matches()) {
+        if (!VALID_HOLDER_NAME.matcher(holder).matches()) {
             throw new IllegalArgumentException(
                     "holder name \"" + holder + "\": use 1 to 317 printable ASCII characters without spaces and @");
         }
         LeaseTiming.of(longestLease, environment.drift());
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
-        this.cluster = clusters.equals(Membership.ONE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
-        this.claims = new Claims(engine, holder, cluster.isPresent());
-        this.contenders = new Contenders(engine, claims, observer);
-        this.queues = new QueueReader(engine, claims, contenders.pollsOfStandbys);
-        this.quarantine = new Quarantine(engine, clusters, contenders::poll);
-        engine.onDoubt(quarantine::recheck);
-        engine.onEnd(() -> {
-            contenders.end();
-            claims.end();
+        this.cluster = clusters.equals(Membership.SINGLE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
+        this.claimRegistry = new ClaimRegistry(engine, holder, cluster.isPresent());
+        this.contenders = new ContenderContext(engine, claimRegistry, observer);
+        this.queueReader = new QueueReader(engine, claimRegistry, contenders.standbyPollThrottle);
+        this.quarantine = new Quarantine(engine, clusters, contenders::pollNodeForAllWaiters);
+        engine.onNodeStatusSuspect(quarantine::recheckStatus);
+        engine.onClose(() -> {
+            contenders.runCloseHandlers();
+            claimRegistry.completeDrainFuture();
         });
     }
 
     /** Starts polling the nodes' status, and readmitting nodes after a data loss. Call it once. */
     public Redlock start() {
         quarantine.start();
-        claims.engineLeases()
+        claimRegistry.leaseStore()
                 .ifPresent(leases -> engine.run(
-                        () -> leases.takeReleases().forEach(left -> Resumption.finishRelease(engine, claims, left))));
+                        () -> leases.takeUnfinishedReleases().forEach(left -> LeaseResumption.finishRelease(engine, claimRegistry, left))));
         return this;
     }
 
@@ -142,7 +142,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public Redlock keepIn(SavedLeases saved, String nodeSet) {
-        claims.keepIn(new EngineLeases(saved, engine, nodeSet, claims.holder));
+        claimRegistry.setLeaseStore(new EngineLeaseStore(saved, engine, nodeSet, claimRegistry.holderName));
         return this;
     }
 
@@ -163,7 +163,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public List<SavedLeases.Entry> saved() {
-        return claims.engineLeases().map(EngineLeases::entries).orElse(List.of());
+        return claimRegistry.leaseStore().map(EngineLeaseStore::entries).orElse(List.of());
     }
 
     /**
@@ -191,7 +191,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public void dropSaved() {
-        claims.engineLeases().ifPresent(leases -> engine.run(leases::drop));
+        claimRegistry.leaseStore().ifPresent(leases -> engine.run(leases::eraseUnresumed));
     }
 
     /**
@@ -201,8 +201,8 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Void> renewAll() {
-        return claims.engineLeases()
-                .map(EngineLeases::renewAll)
+        return claimRegistry.leaseStore()
+                .map(EngineLeaseStore::renewAll)
                 .orElseGet(() -> CompletableFuture.completedFuture(null));
     }
 
@@ -240,7 +240,7 @@ public final class Redlock implements AutoCloseable {
 
     private Contender contend(Lock lock, Duration wait, Contender.Listener listener, Executor callbacks) {
         check(lock);
-        return new Contender(contenders, lock, Patience.of(wait), listener, callbacks);
+        return new Contender(contenders, lock, WaitMode.of(wait), listener, callbacks);
     }
 
     /**
@@ -250,7 +250,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, Standing than) {
-        return queues.isBetterWaiting(lock.nameOf(slot), than);
+        return queueReader.hasHigherPriorityWaiter(lock.slotName(slot), than);
     }
 
     /**
@@ -260,8 +260,8 @@ public final class Redlock implements AutoCloseable {
      *
      * @hidden
      */
-    public CompletableFuture<Optional<String>> askingWaiter(Lock lock, int slot) {
-        return queues.askingWaiter(lock.nameOf(slot));
+    public CompletableFuture<Optional<String>> findRequestingWaiter(Lock lock, int slot) {
+        return queueReader.findRequestingWaiter(lock.slotName(slot));
     }
 
     /**
@@ -279,8 +279,8 @@ public final class Redlock implements AutoCloseable {
      *
      * @hidden
      */
-    public Roster unreachable() {
-        return new Roster(engine, Roster.nameOfUnreachable(claims.holder));
+    public Roster unreachableMarksRoster() {
+        return new Roster(engine, Roster.unreachableMarksRosterName(claimRegistry.holderName));
     }
 
     /**
@@ -290,7 +290,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public void promiseNoMoreThan(Duration time) {
-        engine.validityLimit.bringNearer(now(), NANOSECONDS.convert(time));
+        engine.validityLimit.tightenDeadline(now(), NANOSECONDS.convert(time));
     }
 
     /**
@@ -302,8 +302,8 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public void expireAfter(Duration time) {
-        Tick end = now().plus(Math.min(NANOSECONDS.convert(time), LeaseState.LONGEST_TIME));
-        engine.run(() -> engine.processEnd.announce(end));
+        Tick end = now().plus(Math.min(NANOSECONDS.convert(time), LeaseState.MAX_DURATION_NANOS));
+        engine.run(() -> engine.processExitDeadline.announce(end));
     }
 
     /**
@@ -311,7 +311,7 @@ public final class Redlock implements AutoCloseable {
      * times a crashed holder's lease from now, instead of from its own first attempt. Does not block.
      */
     public void watch(Lock lock) {
-        engine.run(() -> contenders.watch(lock.nameOf(0)));
+        engine.run(() -> contenders.prefetchRecord(lock.slotName(0)));
     }
 
     /**
@@ -324,22 +324,22 @@ public final class Redlock implements AutoCloseable {
         CompletableFuture<Inspection> result = new CompletableFuture<>();
         engine.run(() -> {
             Tick startedAt = now();
-            RecordWatch watch = new RecordWatch(engine.rules, engine.nodes());
+            RecordWatch watch = new RecordWatch(engine.rules, engine.nodeCount());
             List<NodeFault> faults = new ArrayList<>(0);
-            int[] awaited = {engine.nodes()};
-            for (int node = 0; node < engine.nodes(); node++) {
+            int[] awaited = {engine.nodeCount()};
+            for (int node = 0; node < engine.nodeCount(); node++) {
                 int at = node;
-                engine.ask(node, new Request.Observe(lock.nameOf(slot), "", 0), reply -> {
+                engine.send(node, new Request.Observe(lock.slotName(slot), "", 0), reply -> {
                     switch (reply) {
-                        case Reply.Observed seen -> watch.saw(at, seen.record(), seen.number(), now());
+                        case Reply.Observed seen -> watch.recordObservation(at, seen.record(), seen.number(), now());
                         case Reply.NoVote(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
                         case Reply.Unreachable(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
                         default -> throw new IllegalStateException("not an answer to an observation: " + reply);
                     }
                     // Wait for all replies, or a lock whose nodes respond slowly would look free.
                     if (--awaited[0] == 0) {
-                        Inspection seen = inspection(watch, startedAt, faults);
-                        engine.callBack(() -> result.complete(seen));
+                        Inspection seen = toInspection(watch, startedAt, faults);
+                        engine.runCallback(() -> result.complete(seen));
                     }
                 });
             }
@@ -347,12 +347,12 @@ public final class Redlock implements AutoCloseable {
         return result;
     }
 
-    private Inspection inspection(RecordWatch watch, Tick from, List<NodeFault> faults) {
-        int votes = engine.nodes() - faults.size();
+    private Inspection toInspection(RecordWatch watch, Tick from, List<NodeFault> faults) {
+        int votes = engine.nodeCount() - faults.size();
         if (votes < engine.quorum) {
             return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, List.copyOf(faults)));
         }
-        Duration until = Duration.ofNanos(watch.untilTakeable("", from, now()));
+        Duration until = Duration.ofNanos(watch.nanosUntilAcquirable("", from, now()));
         return switch (Attempt.refusal(engine, watch, from, until).orElse(null)) {
             case Acquisition.HeldByAnother held -> new Inspection.HeldBy(held.holder());
             case Acquisition.Kept(var left) -> new Inspection.Kept(left);
@@ -384,7 +384,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public LeaseTiming check(Lock lock) {
-        return engine.timing(lock);
+        return engine.validatedTiming(lock);
     }
 
     /** The status of each node, in order. */
@@ -421,7 +421,7 @@ public final class Redlock implements AutoCloseable {
 
     /** This process's holder name, which other processes see. */
     public String holder() {
-        return claims.holder;
+        return claimRegistry.holderName;
     }
 
     /** The cluster of this process; empty unless several clusters share the node set. */
@@ -436,7 +436,7 @@ public final class Redlock implements AutoCloseable {
      * @throws IllegalArgumentException unless the first one is this process's {@link #cluster}
      */
     public void shareWith(List<String> clusters) {
-        List<String> all = checked(clusters);
+        List<String> all = validateClusters(clusters);
         if (!cluster.equals(Optional.of(all.getFirst()))) {
             throw new IllegalArgumentException(
                     "this process cannot move to cluster " + all.getFirst() + "; restart it");
@@ -467,7 +467,7 @@ public final class Redlock implements AutoCloseable {
      * on each node that responds. It never completes while a lease is held.
      */
     public CompletableFuture<Void> drain() {
-        return claims.drain();
+        return claimRegistry.drain();
     }
 
     /**
@@ -480,7 +480,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /** Exposes the engine's internals to the simulation, which runs its checks as engine tasks. */
-    Contenders contenders() {
+    ContenderContext contenderContext() {
         return contenders;
     }
 }

@@ -22,30 +22,30 @@ final class ReleaseRetries {
      * The limit of pending releases, several times the number of keys in a sidecar. Beyond it, the oldest release is
      * dropped, and its record is left to expire.
      */
-    static final int MOST = 4096;
+    static final int MAX_PENDING_RELEASES = 4096;
 
     /** As many releases as fit into one call to a Redis node. */
-    private static final int MOST_IN_FLIGHT = 64;
+    private static final int MAX_IN_FLIGHT = 64;
 
-    private static final long LONGEST_PAUSE = Duration.ofMillis(250).toNanos();
+    private static final long MAX_BACKOFF_NANOS = Duration.ofMillis(250).toNanos();
 
     /**
      * The delays after which a confirmed release is repeated if another request of its attempt got no response. A
      * stalled node or a proxy may deliver the requests of a closed connection after those of the next one. A late
      * acquisition or renewal would then recreate the record.
      */
-    private static final List<Duration> AFTER_CONFIRMATION = List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
+    private static final List<Duration> REPEAT_DELAYS_AFTER_CONFIRMATION = List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
 
     private final Engine engine;
     private final int node;
 
     /** The pending releases by attempt id, the oldest first. */
-    private final SequencedMap<String, Retry> all = new LinkedHashMap<>(0);
+    private final SequencedMap<String, Retry> retriesByAttempt = new LinkedHashMap<>(0);
 
-    private final SequencedSet<Retry> due = new LinkedHashSet<>(0);
+    private final SequencedSet<Retry> dueRetries = new LinkedHashSet<>(0);
     private int inFlight;
-    private boolean isFailing;
-    private boolean isPaused;
+    private boolean isNodeFailing;
+    private boolean isBackingOff;
 
     ReleaseRetries(Engine engine, int node) {
         this.engine = engine;
@@ -58,24 +58,24 @@ final class ReleaseRetries {
      *
      * @param isInDoubt whether another request of the attempt was sent and got no response
      */
-    void add(String attempt, LeaseTiming timing, Supplier<Request> release, Reply first, boolean isInDoubt) {
-        if (hasFailed(first) || isInDoubt) {
+    void onFirstReply(String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean isInDoubt) {
+        if (hasFailed(firstReply) || isInDoubt) {
             Retry retry = new Retry(
-                    attempt,
-                    Math.min(LONGEST_PAUSE, timing.operationTimeout()),
+                    attemptId,
+                    Math.min(MAX_BACKOFF_NANOS, timing.operationTimeout()),
                     release,
-                    isInDoubt ? 0 : AFTER_CONFIRMATION.size());
-            all.put(attempt, retry);
-            if (all.size() > MOST) {
-                drop(all.firstEntry().getValue());
+                    isInDoubt ? 0 : REPEAT_DELAYS_AFTER_CONFIRMATION.size());
+            retriesByAttempt.put(attemptId, retry);
+            if (retriesByAttempt.size() > MAX_PENDING_RELEASES) {
+                drop(retriesByAttempt.firstEntry().getValue());
             }
-            onReply(retry, first);
+            onReply(retry, firstReply);
         }
     }
 
     /** Returns the release request of this attempt if it is still being retried. */
-    Optional<Request> of(String attempt) {
-        return Optional.ofNullable(all.get(attempt)).map(retry -> retry.release.get());
+    Optional<Request> pendingRelease(String attemptId) {
+        return Optional.ofNullable(retriesByAttempt.get(attemptId)).map(retry -> retry.requestFactory.get());
     }
 
     /**
@@ -87,46 +87,46 @@ final class ReleaseRetries {
     }
 
     private void onReply(Retry retry, Reply reply) {
-        isFailing = hasFailed(reply);
-        if (isFailing) {
-            pause(retry.pause);
+        isNodeFailing = hasFailed(reply);
+        if (isNodeFailing) {
+            startBackoff(retry.backoffNanos);
             enqueue(retry);
-        } else if (retry.confirmations < AFTER_CONFIRMATION.size()) {
-            long delay = AFTER_CONFIRMATION.get(retry.confirmations++).toNanos();
-            retry.timer = engine.after(delay, () -> enqueue(retry));
+        } else if (retry.confirmationCount < REPEAT_DELAYS_AFTER_CONFIRMATION.size()) {
+            long delay = REPEAT_DELAYS_AFTER_CONFIRMATION.get(retry.confirmationCount++).toNanos();
+            retry.timer = engine.schedule(delay, () -> enqueue(retry));
         } else {
             drop(retry);
         }
     }
 
     private void enqueue(Retry retry) {
-        if (all.get(retry.attempt) == retry) {
-            due.add(retry);
+        if (retriesByAttempt.get(retry.attemptId) == retry) {
+            dueRetries.add(retry);
             sendDue();
         }
     }
 
     private void drop(Retry retry) {
-        all.remove(retry.attempt);
-        due.remove(retry);
+        retriesByAttempt.remove(retry.attemptId);
+        dueRetries.remove(retry);
         retry.timer.cancel();
     }
 
-    private void pause(long longest) {
-        if (!isPaused) {
-            isPaused = true;
-            engine.after((long) (longest * (0.5 + engine.environment.random().nextDouble() / 2)), () -> {
-                isPaused = false;
+    private void startBackoff(long maxBackoffNanos) {
+        if (!isBackingOff) {
+            isBackingOff = true;
+            engine.schedule((long) (maxBackoffNanos * (0.5 + engine.environment.random().nextDouble() / 2)), () -> {
+                isBackingOff = false;
                 sendDue();
             });
         }
     }
 
     private void sendDue() {
-        while (!isPaused && !due.isEmpty() && inFlight < (isFailing ? 1 : MOST_IN_FLIGHT)) {
-            Retry retry = due.removeFirst();
+        while (!isBackingOff && !dueRetries.isEmpty() && inFlight < (isNodeFailing ? 1 : MAX_IN_FLIGHT)) {
+            Retry retry = dueRetries.removeFirst();
             inFlight++;
-            engine.ask(node, retry.release.get(), reply -> {
+            engine.send(node, retry.requestFactory.get(), reply -> {
                 inFlight--;
                 onReply(retry, reply);
                 sendDue();
@@ -135,17 +135,17 @@ final class ReleaseRetries {
     }
 
     private static final class Retry {
-        private final String attempt;
-        private final long pause;
-        private final Supplier<Request> release;
-        private int confirmations;
+        private final String attemptId;
+        private final long backoffNanos;
+        private final Supplier<Request> requestFactory;
+        private int confirmationCount;
         private Environment.Timer timer = () -> {};
 
-        Retry(String attempt, long pause, Supplier<Request> release, int confirmations) {
-            this.attempt = attempt;
-            this.pause = pause;
-            this.release = release;
-            this.confirmations = confirmations;
+        Retry(String attemptId, long pause, Supplier<Request> release, int confirmationCount) {
+            this.attemptId = attemptId;
+            this.backoffNanos = pause;
+            this.requestFactory = release;
+            this.confirmationCount = confirmationCount;
         }
     }
 }

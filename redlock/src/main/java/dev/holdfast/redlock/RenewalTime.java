@@ -8,36 +8,36 @@ package dev.holdfast.redlock;
  */
 final class RenewalTime {
 
-    private static final long UNIT_MICROS = 10_000;
+    private static final long TIME_UNIT_MICROS = 10_000;
 
     /**
      * Sequence numbers from this value on encode a time. Smaller ones count requests, and sidecars up to version 0.0.5
      * write only those.
      */
-    private static final long FIRST = SafetyRules.SKIPPED_OPERATIONS / 4;
+    private static final long FIRST_TIME_ENCODING_SEQUENCE = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
 
     /**
      * The longest time that can be encoded, about two months. A quarter of the range stays unused, so that the sequence
      * numbers of a resumed lease still exceed all earlier ones.
      */
-    private static final long MOST_UNITS = SafetyRules.SKIPPED_OPERATIONS / 2;
+    private static final long MAX_TIME_UNITS = SafetyRules.SEQUENCE_GAP_ON_RESUME / 2;
 
     private RenewalTime() {}
 
     /** Returns the sequence number for a renewal that follows the request with the sequence number {@code last}. */
-    static long nextOperation(long last, long token, long wallMicros) {
-        long units = Math.clamp((wallMicros - token) / UNIT_MICROS, 0, MOST_UNITS);
-        return Math.max(last + 1, last - last % SafetyRules.SKIPPED_OPERATIONS + FIRST + units);
+    static long nextSequenceNumber(long last, long token, long wallMicros) {
+        long units = Math.clamp((wallMicros - token) / TIME_UNIT_MICROS, 0, MAX_TIME_UNITS);
+        return Math.max(last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + FIRST_TIME_ENCODING_SEQUENCE + units);
     }
 
     /** Returns the wall time in microseconds at which the holder of this token wrote the record. */
-    static long of(LockRecord record, long token, int nodes) {
-        long sent = record.operation() % SafetyRules.SKIPPED_OPERATIONS;
-        if (sent >= FIRST) {
-            return token + (sent - FIRST) * UNIT_MICROS;
+    static long lastRenewalWallMicros(LockRecord record, long token, int nodes) {
+        long sequenceNumber = record.operation() % SafetyRules.SEQUENCE_GAP_ON_RESUME;
+        if (sequenceNumber >= FIRST_TIME_ENCODING_SEQUENCE) {
+            return token + (sequenceNumber - FIRST_TIME_ENCODING_SEQUENCE) * TIME_UNIT_MICROS;
         }
         // The number counts requests: one for each node in each third of a lease. Extra renewals make this estimate too
         // late.
-        return token + Math.floorDiv(sent - 1, nodes) * record.leaseMillis() * 1000 / 3;
+        return token + Math.floorDiv(sequenceNumber - 1, nodes) * record.leaseMillis() * 1000 / 3;
     }
 }

@@ -18,7 +18,7 @@ public sealed interface Request {
             case Commit commit -> commit.leaseMillis();
             case Release _, Keep _, Observe _, Withdraw _, Enlist _, Status _, Readmit _, Admit _ -> Long.MAX_VALUE;
         };
-        return Duration.ofMillis(Math.min(LeaseTiming.SLOWEST_OPERATION.toMillis(), lease / 10));
+        return Duration.ofMillis(Math.min(LeaseTiming.MAX_REQUEST_TIMEOUT.toMillis(), lease / 10));
     }
 
     /**

@@ -29,8 +29,8 @@ public final class Roster implements AutoCloseable {
         this.name = name;
     }
 
-    /** Returns the name of the {@link Redlock#unreachable} roster for this holder name. */
-    public static String nameOfUnreachable(String holder) {
+    /** Returns the name of the {@link Redlock#unreachableMarksRoster} roster for this holder name. */
+    public static String unreachableMarksRosterName(String holder) {
         return "#unreachable@" + holder;
     }
 
@@ -57,9 +57,9 @@ public final class Roster implements AutoCloseable {
     public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
         Request request = new Request.Enlist(name, entry, stays.toMillis());
         engine.run(() -> {
-            Reading reading = new Reading(onRead, onStored);
-            for (int node = 0; node < engine.nodes(); node++) {
-                engine.ask(node, request, reading::add);
+            QuorumRead quorumRead = new QuorumRead(onRead, onStored);
+            for (int node = 0; node < engine.nodeCount(); node++) {
+                engine.send(node, request, quorumRead::onReply);
             }
         });
     }
@@ -69,9 +69,9 @@ public final class Roster implements AutoCloseable {
      * call.
      */
     public void watch(Runnable onChange) {
-        Runnable notify = () -> engine.callBack(onChange);
+        Runnable notify = () -> engine.runCallback(onChange);
         engine.run(() -> {
-            for (int node = 0; node < engine.nodes(); node++) {
+            for (int node = 0; node < engine.nodeCount(); node++) {
                 subscriptions.add(engine.subscribe(node, name, notify, _ -> notify.run()));
             }
         });
@@ -87,43 +87,43 @@ public final class Roster implements AutoCloseable {
     }
 
     /** Merges the nodes' replies until a quorum has responded, or no longer can. */
-    private final class Reading {
+    private final class QuorumRead {
         private final Consumer<Optional<Map<String, Long>>> onRead;
         private final Runnable onStored;
         private final Map<String, Long> entries = new TreeMap<>();
-        private int awaited = engine.nodes();
-        private int answers;
-        private int stored;
+        private int pendingReplies = engine.nodeCount();
+        private int listedCount;
+        private int storedOnlyCount;
         private boolean isDecided;
 
-        Reading(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
+        QuorumRead(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
             this.onRead = onRead;
             this.onStored = onStored;
         }
 
-        void add(Reply reply) {
+        void onReply(Reply reply) {
             if (isDecided) {
                 return;
             }
-            awaited--;
+            pendingReplies--;
             if (reply instanceof Reply.Listed listed) {
                 listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
-                answers++;
+                listedCount++;
             } else if (reply.equals(Reply.NoVote.STORED)) {
-                stored++;
+                storedOnlyCount++;
             }
-            if (answers >= engine.quorum) {
+            if (listedCount >= engine.quorum) {
                 decide(() -> onRead.accept(Optional.of(entries)));
-            } else if (answers + awaited < engine.quorum && answers + stored >= engine.quorum) {
+            } else if (listedCount + pendingReplies < engine.quorum && listedCount + storedOnlyCount >= engine.quorum) {
                 decide(onStored);
-            } else if (answers + stored + awaited < engine.quorum) {
+            } else if (listedCount + storedOnlyCount + pendingReplies < engine.quorum) {
                 decide(() -> onRead.accept(Optional.empty()));
             }
         }
 
         private void decide(Runnable callback) {
             isDecided = true;
-            engine.callBack(callback);
+            engine.runCallback(callback);
         }
     }
 }

@@ -9,20 +9,20 @@ import org.jspecify.annotations.Nullable;
  * the Redis nodes follow.
  *
  * <p>The class is not final, so that the mutation test can break one rule at a time. The simulation must then find a
- * violation. Production code uses only {@link #ALL}.
+ * violation. Production code uses only {@link #DEFAULT}.
  */
 class SafetyRules {
 
-    static final SafetyRules ALL = new SafetyRules();
+    static final SafetyRules DEFAULT = new SafetyRules();
 
     /**
      * Wall clock readings from this value on are ignored, so that one wrong clock cannot exhaust the range of fencing
      * tokens. 2^52 µs is in the year 2112.
      */
-    static final long FIRST_ABSURD_NUMBER = 1L << 52;
+    static final long IMPLAUSIBLE_WALL_MICROS = 1L << 52;
 
-    /** How many sequence numbers a resumed lease skips. See {@link #operationAfter}. */
-    static final long SKIPPED_OPERATIONS = 1L << 30;
+    /** How many sequence numbers a resumed lease skips. See {@link #sequenceNumberAfterResume}. */
+    static final long SEQUENCE_GAP_ON_RESUME = 1L << 30;
 
     /** The quorum is a majority of all nodes, including those that do not respond. */
     int quorum(int nodes) {
@@ -33,7 +33,7 @@ class SafetyRules {
      * An acknowledgement is valid from when its request was sent. That is before any contender can see the record and
      * start timing it.
      */
-    Tick countsFrom(Tick sent, Tick received) {
+    Tick acknowledgementValidFrom(Tick sent, Tick received) {
         return sent;
     }
 
@@ -41,7 +41,7 @@ class SafetyRules {
      * An acknowledgement is valid for less than the lease duration, because the clocks of holder and contender may
      * drift apart.
      */
-    long validity(LeaseTiming timing) {
+    long acknowledgementValidityNanos(LeaseTiming timing) {
         return timing.validity();
     }
 
@@ -63,14 +63,14 @@ class SafetyRules {
      * then, the node cannot have granted the lock to anyone else, whatever it has forgotten. It grants nothing in
      * quarantine, and afterwards the stored renewal protects the vote.
      */
-    boolean mayExtend(long remainingOnNode) {
+    boolean mayExtendVote(long remainingOnNode) {
         return remainingOnNode > 0;
     }
 
     /**
      * The holder measures elapsed time with its fastest clock, so one correct clock is enough to end the lease in time.
      */
-    long heldFor(Tick from, Tick now) {
+    long holderElapsedNanos(Tick from, Tick now) {
         return now.mostSince(from);
     }
 
@@ -78,7 +78,7 @@ class SafetyRules {
      * Returns the nanoseconds until the validity granted to the application expires. A lease is not released before
      * then, unless its application has stopped. The slowest clock decides, because the application may use any of them.
      */
-    long promiseLeft(Tick promisedUntil, Tick now) {
+    long remainingGrantNanos(Tick promisedUntil, Tick now) {
         return -now.leastSince(promisedUntil);
     }
 
@@ -86,20 +86,20 @@ class SafetyRules {
      * The granted validity must not be extended once a hand-over has begun. Otherwise an application that keeps polling
      * would delay the hand-over forever.
      */
-    boolean mayPromiseMore(boolean promising) {
+    boolean mayExtendGrantedValidity(boolean promising) {
         return promising;
     }
 
     /** A lease whose process announces its exit expires no earlier than the validity that it has already granted. */
-    Tick expiresAfter(Tick processEnd, Promises promises) {
-        return processEnd.orLater(promises.until());
+    Tick earliestAnnouncedExpiry(Tick processEnd, GrantedValidity grantedValidity) {
+        return processEnd.max(grantedValidity.validUntil());
     }
 
     /**
      * Returns the nanoseconds until an announced expiry. No acknowledgement is valid beyond it, because a later renewal
      * has written a shorter lease to the nodes.
      */
-    long untilExpiry(Tick expiry, Tick now) {
+    long nanosUntilAnnouncedExpiry(Tick expiry, Tick now) {
         return -now.mostSince(expiry);
     }
 
@@ -123,8 +123,8 @@ class SafetyRules {
      * The proposed fencing token exceeds all tokens that this process has seen, which usually saves a second round
      * trip. It is also at least the wall clock, so that tokens increase even after all nodes have lost their data.
      */
-    long hint(long largestSeen, long wallMicros) {
-        return Math.max(largestSeen + 1, wallMicros < FIRST_ABSURD_NUMBER ? wallMicros : 0);
+    long proposedToken(long largestSeen, long wallMicros) {
+        return Math.max(largestSeen + 1, wallMicros < IMPLAUSIBLE_WALL_MICROS ? wallMicros : 0);
     }
 
     /** Every change of the record restarts the timing of its lease, from when the reply with that change arrives. */
@@ -136,7 +136,7 @@ class SafetyRules {
      * A contender measures elapsed time with its slowest clock, so one correct clock is enough to make it wait for the
      * whole lease.
      */
-    long watchedFor(Tick since, Tick now) {
+    long contenderElapsedNanos(Tick since, Tick now) {
         return now.leastSince(since);
     }
 
@@ -144,15 +144,15 @@ class SafetyRules {
      * The quarantine must outlast every lease and every acquisition from before the data loss. This process measures it
      * with its slowest clock.
      */
-    boolean quarantineOver(Tick watchedSince, Tick now, long longestLease, double drift) {
-        return now.leastSince(watchedSince) >= (long) (longestLease * (1 + drift)) + 1;
+    boolean isQuarantineOver(Tick watchedSince, Tick now, long maxLeaseNanos, double drift) {
+        return now.leastSince(watchedSince) >= (long) (maxLeaseNanos * (1 + drift)) + 1;
     }
 
     /**
      * A data loss is identified by both the Redis process and a nonce, because a node may lose its data twice without a
      * restart.
      */
-    boolean isSameLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
+    boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
         return watchedRun.equals(now.run()) && watchedNonce.equals(now.nonce());
     }
 
@@ -164,7 +164,7 @@ class SafetyRules {
         return !node.generation().isEmpty()
                 && node.durable()
                 && (remembered == null
-                        || (remembered.generation().equals(node.generation()) && node.max() >= remembered.max()));
+                        || (remembered.generation().equals(node.generation()) && node.max() >= remembered.greatestToken()));
     }
 
     /**
@@ -181,8 +181,8 @@ class SafetyRules {
     }
 
     /** After a data loss, a node's fencing tokens start above every token that a client may have received. */
-    long floor(long largestRead, long ownMax, long wallMicros) {
-        long clock = wallMicros < FIRST_ABSURD_NUMBER ? wallMicros : 0;
+    long tokenFloor(long largestRead, long ownMax, long wallMicros) {
+        long clock = wallMicros < IMPLAUSIBLE_WALL_MICROS ? wallMicros : 0;
         return Math.max(largestRead, Math.max(ownMax, clock));
     }
 
@@ -191,8 +191,8 @@ class SafetyRules {
      * tolerates as much clock skew as after a full one. With a greater lead, the next quarantine could end before the
      * clocks have caught up with the tokens.
      */
-    long clockLeadMicros(long watchedFor, long longestLease) {
-        return Math.max(0, longestLease - watchedFor) / 1000;
+    long clockLeadMicros(long watchedFor, long maxLeaseNanos) {
+        return Math.max(0, maxLeaseNanos - watchedFor) / 1000;
     }
 
     /**
@@ -209,14 +209,14 @@ class SafetyRules {
      * A saved lease is resumed only on the nodes for which it was saved, because acknowledgements of other nodes
      * protect nothing on these.
      */
-    boolean isForTheseNodes(String saved, String nodes) {
+    boolean isSavedForSameNodes(String saved, String nodes) {
         return saved.equals(nodes);
     }
 
     /**
      * A restored acknowledgement keeps its age, and also its server, which a later vote may show to have been replaced.
      */
-    Acknowledgement acknowledgedBefore(Acknowledgement saved, Tick now) {
+    Acknowledgement restoreAcknowledgement(Acknowledgement saved, Tick now) {
         return saved;
     }
 
@@ -224,16 +224,16 @@ class SafetyRules {
      * Backdates an acknowledgement for saving, so that it ends no later than the announced expiry, of which the next
      * process does not know.
      */
-    Acknowledgement savedUntil(Acknowledgement real, Tick expiry) {
+    Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
         return new Acknowledgement(
-                real.since().orEarlier(expiry.plus(-real.validity())), real.validity(), real.voter());
+                real.sentAt().min(expiry.plus(-real.validityNanos())), real.validityNanos(), real.voter());
     }
 
     /**
      * The granted validity is restored unchanged. The application has not noticed the restart and still relies on it,
      * and a hand-over continues.
      */
-    Promises promisedBefore(Promises saved, Tick now) {
+    GrantedValidity restoreGrantedValidity(GrantedValidity saved, Tick now) {
         return saved;
     }
 
@@ -241,27 +241,27 @@ class SafetyRules {
      * A resumed lease skips about a billion sequence numbers. The dead process may have sent more requests than it
      * saved, and those must count as stale, or they would block or overwrite the requests of this process.
      */
-    long operationAfter(long saved) {
-        return saved + SKIPPED_OPERATIONS;
+    long sequenceNumberAfterResume(long saved) {
+        return saved + SEQUENCE_GAP_ON_RESUME;
     }
 
     /**
      * A saved lease must be erased when it ends. Otherwise its acknowledgements would still look valid to the next
      * process, although another process may hold the lock.
      */
-    boolean erasesAtTheEnd() {
+    boolean erasesSavedLeaseOnEnd() {
         return true;
     }
 
     /** Returns the remaining nanoseconds of a {@code keepFor} whose release the dead process may not have finished. */
-    long keptAfterRestart(Tick keptUntil, Tick now) {
+    long remainingKeepForNanos(Tick keptUntil, Tick now) {
         return -now.leastSince(keptUntil);
     }
 
     // The rules for external nodes. Membership explains how they work together.
 
     /** How many voters must record a new server, so that every quorum with the old server contains one of them. */
-    int recordsNeeded(int nodes) {
+    int votersNeededToReplace(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
 
@@ -269,7 +269,7 @@ class SafetyRules {
      * A new server's quarantine starts only when enough voters have recorded it, because until then the old server may
      * still be part of a quorum.
      */
-    Tick quarantineFrom(Tick lostAt, Tick recordedAt) {
+    Tick replacementQuarantineStart(Tick lostAt, Tick recordedAt) {
         return recordedAt;
     }
 
@@ -277,7 +277,7 @@ class SafetyRules {
      * Every cluster must have confirmed the members of a new set. A cluster that has not may count other servers, and
      * no server of this set would know.
      */
-    boolean isAgreed(int signed, int clusters) {
+    boolean haveAllClustersConfirmed(int signed, int clusters) {
         return signed == clusters;
     }
 
@@ -293,8 +293,8 @@ class SafetyRules {
      * The quarantine for bootstrapping a set is twice {@code maxLeaseDuration}. After an address has moved, a process
      * may use the old server for one such period, and count its votes for another.
      */
-    long quarantineToStart(long longestLease) {
-        return 2 * longestLease;
+    long bootstrapQuarantineNanos(long maxLeaseNanos) {
+        return 2 * maxLeaseNanos;
     }
 
     /**
@@ -319,24 +319,24 @@ class SafetyRules {
      * A process uses a server only if a probe on a new connection has reached it within 80 % of
      * {@code maxLeaseDuration}. The other 20 % allow for clock drift.
      */
-    boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
-        return now.mostSince(lookedAt) <= longestLease / 10 * 8;
+    boolean isProbeRecent(Tick probedAt, Tick now, long maxLeaseNanos) {
+        return now.mostSince(probedAt) <= maxLeaseNanos / 10 * 8;
     }
 
     /**
      * A vote must come from the server that was probed. The probe and the vote use different connections, which may
      * have reached different servers.
      */
-    boolean isSameServer(String lookedAt, String voted) {
-        return lookedAt.equals(voted);
+    boolean isSameServer(String probedGeneration, String votingGeneration) {
+        return probedGeneration.equals(votingGeneration);
     }
 
     /** A record on a node, and since when it has been seen unchanged. */
-    record Observation(LockRecord record, Tick since) {}
+    record Observation(LockRecord record, Tick unchangedSince) {}
 
     /**
      * The generation and the greatest fencing token that this process last saw on a node. A data loss ends the
      * generation.
      */
-    record RememberedGeneration(String generation, long max) {}
+    record RememberedGeneration(String generation, long greatestToken) {}
 }

@@ -17,48 +17,48 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The persisted state of a lease, from which the next process can resume it. Any change of its encoding needs a new
- * {@link LeaseFile#VERSION}.
+ * {@link LeaseFile#FORMAT_VERSION}.
  *
- * @param nodes a hash that identifies the node set, its nodes and the holder name
- * @param lease the lease duration that the next request would have used
- * @param renewedLease the lease duration that a quorum has acknowledged
- * @param acknowledged the last acknowledgement of each node, in node order
+ * @param nodeSetFingerprint a hash that identifies the node set, its nodes and the holder name
+ * @param requestedLeaseNanos the lease duration that the next request would have used
+ * @param acknowledgedLeaseNanos the lease duration that a quorum has acknowledged
+ * @param acknowledgements the last acknowledgement of each node, in node order
  * @param keptUntil present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
  *     the lock
  */
 record SavedLease(
-        String nodes,
-        String lock,
+        String nodeSetFingerprint,
+        String lockName,
         int slot,
         boolean permanent,
-        String attempt,
+        String attemptId,
         long token,
-        long operation,
-        long lease,
-        long renewedLease,
+        long lastSequenceNumber,
+        long requestedLeaseNanos,
+        long acknowledgedLeaseNanos,
         Tick heldSince,
-        Promises promises,
-        List<@Nullable Acknowledgement> acknowledged,
+        GrantedValidity promises,
+        List<@Nullable Acknowledgement> acknowledgements,
         Optional<Tick> keptUntil,
         String note) {
 
     byte[] toBytes() {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(512);
         try (DataOutputStream out = new DataOutputStream(bytes)) {
-            out.writeUTF(nodes);
-            out.writeUTF(lock);
+            out.writeUTF(nodeSetFingerprint);
+            out.writeUTF(lockName);
             out.writeByte(slot);
             out.writeBoolean(permanent);
-            out.writeUTF(attempt);
+            out.writeUTF(attemptId);
             out.writeLong(token);
-            out.writeLong(operation);
-            out.writeLong(lease);
-            out.writeLong(renewedLease);
+            out.writeLong(lastSequenceNumber);
+            out.writeLong(requestedLeaseNanos);
+            out.writeLong(acknowledgedLeaseNanos);
             write(out, heldSince);
-            write(out, promises.until());
-            out.writeBoolean(promises.open());
-            out.writeByte(acknowledged.size());
-            for (Acknowledgement each : acknowledged) {
+            write(out, promises.validUntil());
+            out.writeBoolean(promises.isExtendable());
+            out.writeByte(acknowledgements.size());
+            for (Acknowledgement each : acknowledgements) {
                 out.writeBoolean(each != null);
                 if (each != null) {
                     write(out, each);
@@ -76,8 +76,8 @@ record SavedLease(
     }
 
     private static void write(DataOutput out, Acknowledgement acknowledgement) throws IOException {
-        write(out, acknowledgement.since());
-        out.writeLong(acknowledgement.validity());
+        write(out, acknowledgement.sentAt());
+        out.writeLong(acknowledgement.validityNanos());
         Voter voter = acknowledgement.voter();
         out.writeBoolean(voter != null);
         if (voter != null) {
@@ -98,7 +98,7 @@ record SavedLease(
     }
 
     /** Parses the output of {@link #toBytes}; empty if the bytes are malformed. */
-    static Optional<SavedLease> of(byte[] bytes) {
+    static Optional<SavedLease> fromBytes(byte[] bytes) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
             SavedLease read = new SavedLease(
                     in.readUTF(),
@@ -110,10 +110,10 @@ record SavedLease(
                     in.readLong(),
                     in.readLong(),
                     in.readLong(),
-                    tick(in),
-                    new Promises(tick(in), in.readBoolean()),
-                    acknowledgements(in),
-                    in.readBoolean() ? Optional.of(tick(in)) : Optional.empty(),
+                    readTick(in),
+                    new GrantedValidity(readTick(in), in.readBoolean()),
+                    readAcknowledgements(in),
+                    in.readBoolean() ? Optional.of(readTick(in)) : Optional.empty(),
                     in.readUTF());
             return in.available() == 0 ? Optional.of(read) : Optional.empty();
         } catch (IOException _) {
@@ -121,18 +121,18 @@ record SavedLease(
         }
     }
 
-    private static List<@Nullable Acknowledgement> acknowledgements(DataInput in) throws IOException {
+    private static List<@Nullable Acknowledgement> readAcknowledgements(DataInput in) throws IOException {
         List<@Nullable Acknowledgement> all = new ArrayList<>();
         for (int left = in.readUnsignedByte(); left > 0; left--) {
             all.add(
                     in.readBoolean()
-                            ? new Acknowledgement(tick(in), in.readLong(), in.readBoolean() ? voter(in) : null)
+                            ? new Acknowledgement(readTick(in), in.readLong(), in.readBoolean() ? readVoter(in) : null)
                             : null);
         }
         return all;
     }
 
-    private static Voter voter(DataInput in) throws IOException {
+    private static Voter readVoter(DataInput in) throws IOException {
         int place = in.readUnsignedByte();
         String generation = in.readUTF();
         List<Member> members = new ArrayList<>();
@@ -142,21 +142,21 @@ record SavedLease(
         return new Voter(place, generation, new Members(members));
     }
 
-    private static Tick tick(DataInput in) throws IOException {
+    private static Tick readTick(DataInput in) throws IOException {
         return new Tick(in.readLong(), in.readLong(), in.readLong());
     }
 
     /** Whether no acknowledgement lies in the future. If one does, it was measured by other clocks. */
-    boolean isBefore(Tick now) {
-        return acknowledged.stream().allMatch(each -> each == null || now.leastSince(each.since()) >= 0);
+    boolean hasNoFutureTimestamps(Tick now) {
+        return acknowledgements.stream().allMatch(each -> each == null || now.leastSince(each.sentAt()) >= 0);
     }
 
     /**
      * Whether all acknowledgements and any {@code keepFor} have expired, so that no process needs this state any more.
      */
-    boolean isOutdated(Tick now) {
+    boolean isExpired(Tick now) {
         return keptUntil.map(until -> now.leastSince(until) >= 0).orElse(true)
-                && acknowledged.stream()
-                        .allMatch(each -> each == null || now.leastSince(each.since()) >= each.validity());
+                && acknowledgements.stream()
+                        .allMatch(each -> each == null || now.leastSince(each.sentAt()) >= each.validityNanos());
     }
 }

@@ -50,7 +50,7 @@ public final class SavedLeases implements AutoCloseable {
     private final Closeable directoryLock;
 
     /** The leases of earlier processes that no engine has taken yet. */
-    private final List<Leftover> leftovers = new ArrayList<>();
+    private final List<LoadedLease> loadedLeases = new ArrayList<>();
 
     /**
      * Describes a lease that an earlier process saved. It may have expired since then.
@@ -62,17 +62,17 @@ public final class SavedLeases implements AutoCloseable {
     public record Entry(String lock, int slot, Duration leaseDuration, String note) {}
 
     /** A lease that was loaded from an earlier process's file, and its entry in this process's file. */
-    record Leftover(SavedLease lease, LeaseFile.Place place) {}
+    record LoadedLease(SavedLease lease, LeaseFile.FileEntry fileEntry) {}
 
     /** Copies the records of an earlier file into a new one, so that they also outlive this process. */
     SavedLeases(List<byte[]> earlier, LeaseFile file, Closeable directoryLock) {
         this.file = file;
         this.directoryLock = directoryLock;
         for (byte[] bytes : earlier) {
-            SavedLease.of(bytes).ifPresent(lease -> {
-                LeaseFile.Place place = file.newPlace();
+            SavedLease.fromBytes(bytes).ifPresent(lease -> {
+                LeaseFile.FileEntry place = file.newFileEntry();
                 place.write(bytes);
-                leftovers.add(new Leftover(lease, place));
+                loadedLeases.add(new LoadedLease(lease, place));
             });
         }
     }
@@ -97,7 +97,7 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     static Optional<SavedLeases> open(Path directory, Path proc, Consumer<String> problems) {
-        return clocks(proc, problems).flatMap(clocks -> open(directory, clocks, problems));
+        return readClockId(proc, problems).flatMap(clocks -> open(directory, clocks, problems));
     }
 
     private static Optional<SavedLeases> open(Path directory, byte[] clocks, Consumer<String> problems) {
@@ -107,7 +107,7 @@ public final class SavedLeases implements AutoCloseable {
                 if (lock.tryLock() == null) { // The kernel releases the file lock when the process dies.
                     throw new IOException("another process uses it");
                 }
-                return Optional.of(takeOver(directory, clocks, lock, problems));
+                return Optional.of(migrateToNewFile(directory, clocks, lock, problems));
             } catch (IOException | OverlappingFileLockException e) {
                 lock.close();
                 throw e;
@@ -131,13 +131,13 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     static Optional<SavedLeases> openShared(Path file, int size, Path proc, Consumer<String> problems) {
-        if (size < 8 << 10 || size > LeaseFile.LARGEST) {
+        if (size < 8 << 10 || size > LeaseFile.MAX_FILE_BYTES) {
             throw new IllegalArgumentException("the size is " + size + " bytes; use 8 KiB to 6 MiB");
         }
-        return clocks(proc, problems).flatMap(clocks -> {
+        return readClockId(proc, problems).flatMap(clocks -> {
             try {
                 List<byte[]> earlier = new ArrayList<>();
-                SharedFile shared = new SharedFile(
+                ShmFile shared = new ShmFile(
                         file,
                         size,
                         Clock.systemUTC(),
@@ -155,10 +155,10 @@ public final class SavedLeases implements AutoCloseable {
      * Returns a hash of the boot id and the time namespace's offsets, or empty if they cannot be read. Clock readings
      * are comparable only if it matches, because the clocks restart with each boot, and a time namespace shifts them.
      */
-    private static Optional<byte[]> clocks(Path proc, Consumer<String> problems) {
+    private static Optional<byte[]> readClockId(Path proc, Consumer<String> problems) {
         Path offsets = proc.resolve("self/timens_offsets");
         try {
-            return Optional.of(digest(Files.readString(proc.resolve("sys/kernel/random/boot_id"))
+            return Optional.of(sha256(Files.readString(proc.resolve("sys/kernel/random/boot_id"))
                     + (Files.exists(offsets) ? Files.readString(offsets) : "")));
         } catch (IOException e) {
             problems.accept("leases are not saved, because the clocks may not outlive this process: " + e);
@@ -166,12 +166,12 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    private static LeaseFile newFile(LeaseFile.Memory memory, byte[] clocks, Consumer<String> problems)
+    private static LeaseFile newFile(LeaseFile.Storage storage, byte[] clocks, Consumer<String> problems)
             throws IOException {
-        return new LeaseFile(memory, clocks, new SecureRandom().nextLong(), problems);
+        return new LeaseFile(storage, clocks, new SecureRandom().nextLong(), problems);
     }
 
-    static byte[] digest(String text) {
+    static byte[] sha256(String text) {
         try {
             return MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
         } catch (NoSuchAlgorithmException e) {
@@ -183,7 +183,7 @@ public final class SavedLeases implements AutoCloseable {
      * Copies the earlier process's records into a new file, which atomically replaces the old one before any lease is
      * resumed.
      */
-    private static SavedLeases takeOver(Path directory, byte[] clocks, Closeable lock, Consumer<String> problems)
+    private static SavedLeases migrateToNewFile(Path directory, byte[] clocks, Closeable lock, Consumer<String> problems)
             throws IOException {
         Path path = directory.resolve("leases");
         List<byte[]> earlier = read(path, clocks, problems);
@@ -196,7 +196,7 @@ public final class SavedLeases implements AutoCloseable {
     private static List<byte[]> read(Path path, byte[] clocks, Consumer<String> problems) throws IOException {
         try (FileChannel channel = FileChannel.open(path, READ);
                 Arena arena = Arena.ofConfined()) {
-            long size = Math.min(channel.size(), LeaseFile.LARGEST);
+            long size = Math.min(channel.size(), LeaseFile.MAX_FILE_BYTES);
             return LeaseFile.read(channel.map(MapMode.READ_ONLY, 0, size, arena).asByteBuffer(), clocks, problems);
         } catch (NoSuchFileException _) {
             return List.of();
@@ -204,14 +204,14 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /** Removes and returns the matching leases of earlier processes. They stay in the file. */
-    synchronized List<Leftover> take(Predicate<SavedLease> which) {
-        List<Leftover> taken = new ArrayList<>();
-        leftovers.removeIf(leftover -> which.test(leftover.lease) && taken.add(leftover));
+    synchronized List<LoadedLease> take(Predicate<SavedLease> which) {
+        List<LoadedLease> taken = new ArrayList<>();
+        loadedLeases.removeIf(loadedLease -> which.test(loadedLease.lease) && taken.add(loadedLease));
         return taken;
     }
 
-    LeaseFile.Place newPlace() {
-        return file.newPlace();
+    LeaseFile.FileEntry newFileEntry() {
+        return file.newFileEntry();
     }
 
     /**
@@ -240,13 +240,13 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /** A new memory-mapped file. The kernel preserves every write to the mapping when the process dies. */
-    private static final class MappedFile implements LeaseFile.Memory {
+    private static final class MappedFile implements LeaseFile.Storage {
         private volatile Path path;
         private int size;
 
         MappedFile(Path path) throws IOException {
             this.path = path;
-            SharedFile.createPrivately(path);
+            ShmFile.createOwnerOnlyFile(path);
         }
 
         /**
@@ -254,14 +254,14 @@ public final class SavedLeases implements AutoCloseable {
          * channel.
          */
         @Override
-        public ByteBuffer growTo(int larger) throws IOException {
+        public ByteBuffer growTo(int newSize) throws IOException {
             try (RandomAccessFile open = new RandomAccessFile(path.toFile(), "rw")) {
                 // Write zeros, which fails cleanly on a full volume. Writing to a mapped hole would raise SIGBUS
                 // instead.
                 open.seek(size);
-                open.write(new byte[larger - size]);
-                ByteBuffer mapped = open.getChannel().map(MapMode.READ_WRITE, 0, larger);
-                size = larger;
+                open.write(new byte[newSize - size]);
+                ByteBuffer mapped = open.getChannel().map(MapMode.READ_WRITE, 0, newSize);
+                size = newSize;
                 return mapped;
             }
         }

@@ -18,39 +18,39 @@ import org.jspecify.annotations.Nullable;
 public final class Serial {
 
     /** The default limit on how long a thread keeps running queued tasks, because that thread may be an event loop. */
-    private static final long LONGEST_TURN = 1_000_000;
+    private static final long DEFAULT_TIME_SLICE_NANOS = 1_000_000;
 
     private final Environment environment;
-    private final long longestTurn;
+    private final long timeSliceNanos;
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    private final Queue<Runnable> afterwards = new ConcurrentLinkedQueue<>();
+    private final Queue<Runnable> deferredActions = new ConcurrentLinkedQueue<>();
 
     /**
      * The number of {@link #drain} calls since the queue was last idle; 0 while no thread runs tasks. A change tells
      * the running thread that there may be new tasks.
      */
-    private final AtomicInteger calls = new AtomicInteger();
+    private final AtomicInteger drainRequests = new AtomicInteger();
 
     /** The thread that is running a task now. Not volatile, because a thread only compares it with itself. */
-    private @Nullable Thread running;
+    private @Nullable Thread runningThread;
 
     /**
      * Creates an executor for tasks that never block. After a millisecond, the remaining tasks move to the
      * environment's timer thread.
      */
     public Serial(Environment environment) {
-        this(environment, LONGEST_TURN);
+        this(environment, DEFAULT_TIME_SLICE_NANOS);
     }
 
     /**
      * Creates an executor with its own time slice.
      *
-     * @param longestTurn how long a thread runs tasks before the rest move to the timer thread. Use
+     * @param timeSliceNanos how long a thread runs tasks before the rest move to the timer thread. Use
      *     {@code Long.MAX_VALUE} for callers' code, which must never run on that thread
      */
-    Serial(Environment environment, long longestTurn) {
+    Serial(Environment environment, long timeSliceNanos) {
         this.environment = environment;
-        this.longestTurn = longestTurn;
+        this.timeSliceNanos = timeSliceNanos;
     }
 
     /** Queues a task, and runs all queued tasks. */
@@ -66,8 +66,8 @@ public final class Serial {
 
     /** Runs all queued tasks, unless another thread is running them already. */
     public void drain() {
-        if (calls.getAndIncrement() == 0) {
-            takeTurn();
+        if (drainRequests.getAndIncrement() == 0) {
+            runQueuedTasks();
         }
     }
 
@@ -76,39 +76,39 @@ public final class Serial {
      * time.
      */
     public void afterwards(Runnable next) {
-        afterwards.add(next);
+        deferredActions.add(next);
     }
 
     /** Whether the calling thread runs a task now. */
     boolean inTask() {
-        return Thread.currentThread().equals(running);
+        return Thread.currentThread().equals(runningThread);
     }
 
-    private void takeTurn() {
+    private void runQueuedTasks() {
         Tick began = null;
         int seen;
         do {
-            seen = calls.get();
+            seen = drainRequests.get();
             for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
-                running = Thread.currentThread();
+                runningThread = Thread.currentThread();
                 runSafely(task);
-                running = null;
+                runningThread = null;
                 if (!tasks.isEmpty()) { // Usually there is only one task, and reading the clocks is not free.
                     Tick now = environment.now();
                     began = began == null ? now : began;
-                    if (now.mostSince(began) > longestTurn) {
-                        environment.after(0, this::takeTurn);
-                        runAfterwards();
+                    if (now.mostSince(began) > timeSliceNanos) {
+                        environment.after(0, this::runQueuedTasks);
+                        runDeferredActions();
                         return;
                     }
                 }
             }
-        } while (!calls.compareAndSet(seen, 0));
-        runAfterwards();
+        } while (!drainRequests.compareAndSet(seen, 0));
+        runDeferredActions();
     }
 
-    private void runAfterwards() {
-        for (Runnable next = afterwards.poll(); next != null; next = afterwards.poll()) {
+    private void runDeferredActions() {
+        for (Runnable next = deferredActions.poll(); next != null; next = deferredActions.poll()) {
             runSafely(next);
         }
     }

@@ -25,17 +25,17 @@ public final class Sights {
     public static final String SEVERAL_SERVERS =
             "its address leads to several servers; use an address that always leads to the same one";
 
-    static final String REPLACED =
+    static final String REPLACED_REASON =
             "another server has taken its place; stop this one, or let its address lead to the other one";
 
-    private static final String UNCONFIRMED = "another Redis node does not record this server as a member yet";
+    private static final String UNCONFIRMED_REASON = "another Redis node does not record this server as a member yet";
 
-    static final String IN_USE = "another server has this place and was in use a moment ago; if this lasts, stop that"
+    static final String IN_USE_REASON = "another server has this place and was in use a moment ago; if this lasts, stop that"
             + " server, and check that the address leads to the same server everywhere";
 
     private final SafetyRules rules;
-    private final List<Sight> sights;
-    private final List<Optional<Voter>> counted;
+    private final List<Sight> probeResults;
+    private final List<Optional<Voter>> countedVoters;
     private final String signature;
 
     /**
@@ -44,32 +44,32 @@ public final class Sights {
      * @param sights the probe results, in node order
      */
     public Sights(List<Sight> sights) {
-        this(SafetyRules.ALL, sights);
+        this(SafetyRules.DEFAULT, sights);
     }
 
     Sights(SafetyRules rules, List<Sight> sights) {
         this.rules = rules;
-        this.sights = List.copyOf(sights);
-        List<String> generations = answered().map(Sight::generation).toList();
+        this.probeResults = List.copyOf(sights);
+        List<String> generations = resultsWithResponse().map(Sight::generation).toList();
         this.signature = generations.size() < sights.size() ? "" : String.join(",", generations);
-        this.counted = places().mapToObj(
+        this.countedVoters = nodeIndexes().mapToObj(
                         place -> voter(place).filter(voter -> !isReplaced(voter) && !isUnconfirmed(voter)))
                 .toList();
     }
 
     /** Returns a human-readable reason why the server at this node index has no vote; empty if it votes. */
     public String objection(int place) {
-        return switch (at(place).status()) {
-            case Reply.Admitted _ when counted(place).isPresent() -> "";
-            case Reply.Admitted _ -> cause(place).isPresent() ? REPLACED : UNCONFIRMED;
-            case Reply.Forgotten _ when isTaken(place) -> IN_USE;
+        return switch (probeResultAt(place).status()) {
+            case Reply.Admitted _ when countedVoter(place).isPresent() -> "";
+            case Reply.Admitted _ -> failureCause(place).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
+            case Reply.Forgotten _ when isInUseByAnotherServer(place) -> IN_USE_REASON;
             case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
             when signature().isEmpty() -> "too few other Redis nodes vote, so this one waits until all of them answer";
             case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
             case Reply.NoVote(var reason) -> reason;
             case Reply.Unreachable(var reason) -> reason;
-            default -> throw new IllegalStateException("not a status: " + at(place));
+            default -> throw new IllegalStateException("not a status: " + probeResultAt(place));
         };
     }
 
@@ -77,40 +77,40 @@ public final class Sights {
      * Returns the failure cause if the server at this node index has no vote because of another server with the same
      * index.
      */
-    public Optional<FailureCause> cause(int place) {
-        return at(place).status() instanceof Reply.Forgotten && isTaken(place)
+    public Optional<FailureCause> failureCause(int place) {
+        return probeResultAt(place).status() instanceof Reply.Forgotten && isInUseByAnotherServer(place)
                 ? Optional.of(FailureCause.IN_USE)
                 : voter(place).filter(this::isReplaced).map(_ -> FailureCause.REPLACED);
     }
 
-    Sight at(int place) {
-        return sights.get(place);
+    Sight probeResultAt(int place) {
+        return probeResults.get(place);
     }
 
-    private IntStream places() {
-        return IntStream.range(0, sights.size());
+    private IntStream nodeIndexes() {
+        return IntStream.range(0, probeResults.size());
     }
 
-    private Stream<Sight> answered() {
-        return sights.stream().filter(sight -> !sight.generation().isEmpty());
+    private Stream<Sight> resultsWithResponse() {
+        return probeResults.stream().filter(sight -> !sight.generation().isEmpty());
     }
 
     private Optional<Voter> voter(int place) {
-        Sight sight = at(place);
+        Sight sight = probeResultAt(place);
         return sight.status() instanceof Reply.Admitted admitted
                 ? Optional.of(new Voter(place, admitted.generation(), sight.members()))
                 : Optional.empty();
     }
 
-    private Stream<Voter> otherVoters(Voter than) {
-        return places().filter(place -> place != than.place()).boxed().flatMap(place -> voter(place).stream());
+    private Stream<Voter> otherVoters(Voter excluded) {
+        return nodeIndexes().filter(place -> place != excluded.place()).boxed().flatMap(place -> voter(place).stream());
     }
 
     /** Whether another voter records a newer member for this server's node index. */
     private boolean isReplaced(Voter server) {
         return otherVoters(server)
                 .anyMatch(other ->
-                        rules.isReplaced(server.member(), other.members().at(server.place())));
+                        rules.isReplaced(server.member(), other.members().memberAt(server.place())));
     }
 
     /**
@@ -120,28 +120,28 @@ public final class Sights {
      */
     private boolean isUnconfirmed(Voter server) {
         int place = server.place();
-        boolean mustStart =
-                !signature.isEmpty() && otherVoters(server).count() + 1 < rules.recordsNeeded(sights.size());
-        return (mustStart
-                        && !answered()
-                                .allMatch(sight -> sight.members().at(place).equals(server.member())))
+        boolean mustBootstrap =
+                !signature.isEmpty() && otherVoters(server).count() + 1 < rules.votersNeededToReplace(probeResults.size());
+        return (mustBootstrap
+                        && !resultsWithResponse()
+                                .allMatch(sight -> sight.members().memberAt(place).equals(server.member())))
                 || otherVoters(server)
                         .anyMatch(other -> rules.isUnconfirmed(
-                                        server.member(), other.members().at(place), other.member())
+                                        server.member(), other.members().memberAt(place), other.member())
                                 && !isReplaced(other));
     }
 
     /** Returns the server at this node index if it has been admitted, but its votes do not count. */
-    Optional<Voter> disputed(int place) {
-        return voter(place).filter(_ -> counted(place).isEmpty());
+    Optional<Voter> disputedVoter(int place) {
+        return voter(place).filter(_ -> countedVoter(place).isEmpty());
     }
 
     /** Whether enough voters record this server to conclude that the others have only missed its admission. */
     boolean isConfirmed(Voter server) {
         long records = otherVoters(server)
-                .filter(other -> other.members().at(server.place()).equals(server.member()) && !isReplaced(other))
+                .filter(other -> other.members().memberAt(server.place()).equals(server.member()) && !isReplaced(other))
                 .count();
-        return records >= rules.recordsNeeded(sights.size()) && !isReplaced(server);
+        return records >= rules.votersNeededToReplace(probeResults.size()) && !isReplaced(server);
     }
 
     /**
@@ -153,33 +153,33 @@ public final class Sights {
     }
 
     /** Returns the server at this node index if its votes count. */
-    Optional<Voter> counted(int place) {
-        return counted.get(place);
+    Optional<Voter> countedVoter(int place) {
+        return countedVoters.get(place);
     }
 
     /** Whether enough servers vote to admit a new one without bootstrapping the set again. */
     boolean haveEnoughVoters() {
-        long voters = places().filter(place -> counted(place).isPresent()).count();
-        return voters >= rules.recordsNeeded(sights.size());
+        long voters = nodeIndexes().filter(place -> countedVoter(place).isPresent()).count();
+        return voters >= rules.votersNeededToReplace(probeResults.size());
     }
 
     /** Whether some process has recently used a different server for this node index. */
-    boolean isTaken(int place) {
-        String generation = at(place).generation();
-        return answered()
+    boolean isInUseByAnotherServer(int place) {
+        String generation = probeResultAt(place).generation();
+        return resultsWithResponse()
                 .anyMatch(sight -> sight.inUse().contains(place)
-                        && !sight.members().at(place).generation().equals(generation));
+                        && !sight.members().memberAt(place).generation().equals(generation));
     }
 
     /** For each node index, the newest member that any server records. */
-    Members latest() {
-        return answered().map(Sight::members).reduce(Members.unrecorded(sights.size()), Members::merge);
+    Members latestMembers() {
+        return resultsWithResponse().map(Sight::members).reduce(Members.unrecorded(probeResults.size()), Members::merge);
     }
 
     /** Whether no server records a different member with the same epoch for this node index. */
-    boolean isOnlyOfItsTurn(int place, Member member) {
-        return answered()
-                .map(sight -> sight.members().at(place))
+    boolean isUniqueInEpoch(int place, Member member) {
+        return resultsWithResponse()
+                .map(sight -> sight.members().memberAt(place))
                 .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));
     }
 
@@ -187,18 +187,18 @@ public final class Sights {
      * For each node index, the newest member recorded by a server whose votes count. A newly admitted server inherits
      * these.
      */
-    Members inherited() {
-        return counted.stream()
+    Members membersToInherit() {
+        return countedVoters.stream()
                 .flatMap(Optional::stream)
                 .map(Voter::members)
-                .reduce(Members.unrecorded(sights.size()), Members::merge);
+                .reduce(Members.unrecorded(probeResults.size()), Members::merge);
     }
 
     /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */
-    List<String> reached() {
-        return places().mapToObj(place -> at(place).status() instanceof Reply.Forgotten loss && !isTaken(place)
+    List<String> reachedGenerations() {
+        return nodeIndexes().mapToObj(place -> probeResultAt(place).status() instanceof Reply.Forgotten loss && !isInUseByAnotherServer(place)
                         ? loss.nonce()
-                        : counted(place)
+                        : countedVoter(place)
                                 .map(voter -> voter.member().generation())
                                 .orElse(Look.NOBODY))
                 .toList();
@@ -211,9 +211,9 @@ public final class Sights {
 
     /** Whether all servers responded, and each records exactly these servers as the members. */
     boolean areUnanimous() {
-        Members latest = latest();
+        Members latest = latestMembers();
         List<String> recorded = latest.places().stream().map(Member::generation).toList();
-        return recorded.equals(reached())
-                && sights.stream().allMatch(sight -> sight.members().equals(latest));
+        return recorded.equals(reachedGenerations())
+                && probeResults.stream().allMatch(sight -> sight.members().equals(latest));
     }
 }

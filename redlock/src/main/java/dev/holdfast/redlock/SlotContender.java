@@ -24,14 +24,14 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>{@code ATTEMPTING}. The first attempt normally starts at once, so a free lock costs one round trip. A contender
  *       with a lower priority or an initial backoff skips it, and waits first.
- *   <li>{@code WAITING}. After a refusal, the contender joins the lock's queue through its {@link WaitQueue}, whose
- *       polls and notifications update the {@link RecordWatch}. Each update calls {@link #evaluate}. The lock is
+ *   <li>{@code WAITING}. After a refusal, the contender joins the lock's queue through its {@link QueuedWaiter}, whose
+ *       polls and notifications update the {@link RecordWatch}. Each update calls {@link #evaluateNextAttempt}. The lock is
  *       available when a quorum of nodes shows a record that is free, reserved for this waiter, or unchanged for a
  *       whole lease. The next attempt follows after the longest of three delays: for the waiters ahead, for the
  *       backoff, and for preferred waiters to reconnect after an outage.
- *   <li>{@code DELAYING}. If the previous holder did not release the lock gracefully, the new lease is renewed but
+ *   <li>{@code IN_LOCK_DELAY}. If the previous holder did not release the lock gracefully, the new lease is renewed but
  *       withheld from the caller for {@code lockDelay}. If it is lost meanwhile, the contender waits again.
- *   <li>{@code ACQUIRED} or {@code OVER}. The listener receives the result. After a timeout, a refusal that may stem
+ *   <li>{@code ACQUIRED} or {@code FINISHED}. The listener receives the result. After a timeout, a refusal that may stem
  *       only from other processes' failed attempts is first retried, at most five times.
  * </ol>
  *
@@ -51,30 +51,30 @@ import org.jspecify.annotations.Nullable;
 final class SlotContender {
 
     /** Caps the exponent of the randomized backoff after consecutive split votes. */
-    private static final int MOST_SPLITS = 5;
+    private static final int MAX_BACKOFF_EXPONENT = 5;
 
-    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isUncertain}. */
-    private static final int MOST_RETRIES = 5;
+    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isUncertainRefusal}. */
+    private static final int MAX_UNCERTAIN_REFUSAL_RETRIES = 5;
 
     /** The delay before the first retry of an uncertain refusal, without jitter. It doubles with each retry. */
-    private static final long FIRST_RETRY = Duration.ofMillis(50).toNanos();
+    private static final long INITIAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
 
-    private final Contenders contenders;
+    private final ContenderContext contenderContext;
     private final Engine engine;
-    private final Claims claims;
+    private final ClaimRegistry claimRegistry;
     private final Lock lock;
     private final int slot;
-    private final String name;
+    private final String slotName;
     private final LeaseTiming timing;
     private final Listener listener;
 
     /** Delivers events to the listener in order. */
-    private final Serial notices;
+    private final Serial listenerEvents;
     private final Executor callbacks;
     private final Tick startedAt;
 
     /** Runs when the engine closes. It is a field so that the same instance can be unregistered. */
-    private final Runnable end = this::end;
+    private final Runnable onEngineClosed = this::onEngineClosed;
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only engine tasks write the fields below.
@@ -82,29 +82,29 @@ final class SlotContender {
 
     /** Whether the contender waits without a timeout. Its attempts are then throttled during congestion. */
     private final boolean isStandby;
-    private final long arrivedAt;
-    private final WaitQueue queue;
+    private final long arrivalWallMicros;
+    private final QueuedWaiter queuedWaiter;
     private RecordWatch watch;
     private State state = State.NEW;
 
     /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
-    private long wait;
+    private long timeoutNanos;
     private @Nullable Lease lease;
     private Acquisition lastRefusal = new Acquisition.Cancelled();
 
     /** The timer of the next evaluation or retry. */
-    private Environment.@Nullable Timer next;
-    private Environment.@Nullable Timer waitEnd;
+    private Environment.@Nullable Timer nextActionTimer;
+    private Environment.@Nullable Timer timeoutTimer;
 
     /** Since when the waiting contender could acquire a quorum of nodes; null while it cannot. */
-    private volatile @Nullable Tick takeableSince;
-    private Tick backOffSince;
-    private long backOff;
+    private volatile @Nullable Tick acquirableSince;
+    private Tick backoffStartedAt;
+    private long backoffNanos;
 
     /** Whether the current backoff is the initial one that the caller passed to {@link #start}. */
-    private boolean standingDown;
-    private int splits;
-    private int retries;
+    private boolean isInInitialBackoff;
+    private int consecutiveSplitVotes;
+    private int uncertainRefusalRetries;
 
     /**
      * Whether an attempt was refused because of another holder, or a holder was seen. Used only for the hand-over
@@ -123,64 +123,64 @@ final class SlotContender {
          * The previous holder did not release the lock gracefully. The caller receives the lease after
          * {@code lockDelay}.
          */
-        DELAYING,
+        IN_LOCK_DELAY,
         ACQUIRED,
-        OVER
+        FINISHED
     }
 
     /**
      * Creates a contender, which does nothing until {@link #start}.
      *
-     * @param notices delivers events to the listener in order
+     * @param listenerEvents delivers events to the listener in order
      * @param callbacks runs the listener
      */
     SlotContender(
-            Contenders contenders,
+            ContenderContext contenderContext,
             Lock lock,
             int slot,
-            Patience patience,
+            WaitMode waitMode,
             Tick startedAt,
             Listener listener,
-            Serial notices,
+            Serial listenerEvents,
             Executor callbacks) {
-        this.contenders = contenders;
-        this.engine = contenders.engine;
-        this.claims = contenders.claims;
+        this.contenderContext = contenderContext;
+        this.engine = contenderContext.engine;
+        this.claimRegistry = contenderContext.claimRegistry;
         this.lock = lock;
         this.slot = slot;
-        this.name = lock.nameOf(slot);
+        this.slotName = lock.slotName(slot);
         this.timing = LeaseTiming.of(lock.leaseDuration(), engine.environment.drift());
         this.listener = listener;
         this.callbacks = callbacks;
-        this.notices = notices;
-        this.policy = WaitPolicy.of(patience, engine.environment, timing, startedAt);
-        this.isStandby = patience instanceof Patience.Forever;
-        this.wait = patience.longest();
-        this.arrivedAt = engine.environment.wallMicros();
-        String waiterId = switch (patience) {
-            case Patience.Once _ -> "";
-            case Patience.For _, Patience.Forever _ -> claims.newWaiterId(arrivedAt);
-            case Patience.WhileVanished _ -> claims.newLastWaiterId();
+        this.listenerEvents = listenerEvents;
+        this.policy = WaitPolicy.of(waitMode, engine.environment, timing, startedAt);
+        this.isStandby = waitMode instanceof WaitMode.Forever;
+        this.timeoutNanos = waitMode.timeoutNanos();
+        this.arrivalWallMicros = engine.environment.wallMicros();
+        String waiterId = switch (waitMode) {
+            case WaitMode.NoWait _ -> "";
+            case WaitMode.Timed _, WaitMode.Forever _ -> claimRegistry.newWaiterId(arrivalWallMicros);
+            case WaitMode.WhileVanished _ -> claimRegistry.newLastWaiterId();
         };
-        this.watch = new RecordWatch(engine.rules, engine.nodes());
+        this.watch = new RecordWatch(engine.rules, engine.nodeCount());
         this.startedAt = startedAt;
-        this.backOffSince = startedAt;
-        this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, patience, this::onObserved);
+        this.backoffStartedAt = startedAt;
+        this.queuedWaiter = new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, waitMode, this::onObserved);
     }
 
     /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
-    void start(Duration standDown) {
-        long nanos = NANOSECONDS.convert(standDown);
-        engine.run(() -> begin(nanos));
+    void start(Duration initialBackoff) {
+        long nanos = NANOSECONDS.convert(initialBackoff);
+        engine.run(() -> beginContending(nanos));
     }
 
     /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
-    void stand(Standing standing, int preference, boolean isAsking) {
+    void setPriority(Standing standing, int preference, boolean isRequestingLock) {
         engine.run(() -> {
-            if (wait > 0 && policy.usesPriority()) {
-                long place = standing.place(arrivedAt, preference);
-                queue.move(
-                        isAsking ? claims.newAskingWaiterId(place) : claims.newWaiterId(place), standing, preference);
+            if (timeoutNanos > 0 && policy.usesPriority()) {
+                long place = standing.queuePosition(arrivalWallMicros, preference);
+                queuedWaiter.changePosition(
+                        isRequestingLock ? claimRegistry.newRequestingWaiterId(place) : claimRegistry.newWaiterId(place), standing, preference);
             }
         });
     }
@@ -197,48 +197,48 @@ final class SlotContender {
     }
 
     /** Whether the waiting contender could acquire the slot now. See {@link Contender#isTakeable}. */
-    boolean isTakeable() {
-        return takeableSince != null;
+    boolean isAcquirable() {
+        return acquirableSince != null;
     }
 
     /** The slot's holder, as last reported by a quorum of nodes. */
     Optional<Holder> holder() {
-        return queue.holderOr(holder);
+        return queuedWaiter.cachedHolderOr(holder);
     }
 
     // The methods below run in engine tasks.
 
     /** Stops contending, because the engine is closed. A lease that was acquired is lost. */
-    private void end() {
+    private void onEngineClosed() {
         if (state == State.ACQUIRED && lease != null) {
-            lease.lose();
+            lease.endAsLost();
         } else {
             finish(new Acquisition.Cancelled());
         }
     }
 
-    private void begin(long standDown) {
+    private void beginContending(long initialBackoff) {
         if (state != State.NEW) {
             return; // The caller has already withdrawn.
         }
-        if (!contenders.register(end)) {
+        if (!contenderContext.addCloseHandler(onEngineClosed)) {
             finish(new Acquisition.Cancelled());
             return;
         }
-        watch = contenders.earlierWatch(name, watch);
-        if (wait > 0 && wait < Long.MAX_VALUE) {
-            waitEnd = engine.after(wait, this::onWaitedLongEnough);
+        watch = contenderContext.cachedWatchOrDefault(slotName, watch);
+        if (timeoutNanos > 0 && timeoutNanos < Long.MAX_VALUE) {
+            timeoutTimer = engine.schedule(timeoutNanos, this::onTimeout);
         }
-        if (standDown > 0 && wait > 0) {
-            backOffSince = engine.now();
-            backOff = standDown;
-            standingDown = true;
-            waitOn();
-        } else if (queue.staysBehind()) {
-            waitOn(); // Polls the queue first, so that waiters with a higher priority go first.
-            engine.after(timing.operationTimeout(), this::attemptIfUnanswered);
+        if (initialBackoff > 0 && timeoutNanos > 0) {
+            backoffStartedAt = engine.now();
+            backoffNanos = initialBackoff;
+            isInInitialBackoff = true;
+            waitOrGiveUp();
+        } else if (queuedWaiter.yieldsToOthers()) {
+            waitOrGiveUp(); // Polls the queue first, so that waiters with a higher priority go first.
+            engine.schedule(timing.operationTimeout(), this::attemptIfNoQuorumResponded);
         } else {
-            attempt();
+            submitAttempt();
         }
     }
 
@@ -246,145 +246,145 @@ final class SlotContender {
      * Makes an attempt if too few nodes have responded to the first poll, because only an attempt reports the cause to
      * the listener.
      */
-    private void attemptIfUnanswered() {
+    private void attemptIfNoQuorumResponded() {
         if (state == State.WAITING
-                && watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
-            attempt();
+                && watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
+            submitAttempt();
         }
     }
 
-    private void attempt() {
+    private void submitAttempt() {
         state = State.ATTEMPTING;
-        takeableSince = null;
-        standingDown = false;
-        cancelNext();
-        Runnable submit = () -> contenders.attempts.submit(queue.isJoined(), this::startAttempt);
+        acquirableSince = null;
+        isInInitialBackoff = false;
+        cancelNextAction();
+        Runnable submit = () -> contenderContext.attemptLimiter.submit(queuedWaiter.isJoined(), this::startAttempt);
         if (isStandby) {
-            contenders.attemptsOfStandbys.submit(submit);
+            contenderContext.standbyAttemptThrottle.submit(submit);
         } else {
             submit.run();
         }
     }
 
-    /** Starts an attempt once {@link AttemptLimit} admits it. Returns false if the contender was cancelled instead. */
+    /** Starts an attempt once {@link AttemptLimiter} admits it. Returns false if the contender was cancelled instead. */
     private boolean startAttempt() {
-        if (state == State.OVER || !claims.mayAcquire()) {
+        if (state == State.FINISHED || !claimRegistry.mayAcquire()) {
             finish(new Acquisition.Cancelled());
             return false;
         }
-        Claim claim = new Claim(engine, claims, lock, slot, timing);
-        String waiter = queue.isJoined() ? queue.waiterId() : "";
-        new Attempt(contenders, claim, watch, startedAt, waiter, this::onAcquired, this::onRefused).start();
+        Claim claim = new Claim(engine, claimRegistry, lock, slot, timing);
+        String waiter = queuedWaiter.isJoined() ? queuedWaiter.waiterId() : "";
+        new Attempt(contenderContext, claim, watch, startedAt, waiter, this::onAcquired, this::onRefused).start();
         return true;
     }
 
     private void onAcquired(Lease acquired, boolean dirty) {
-        if (state == State.OVER) {
+        if (state == State.FINISHED) {
             acquired.release("", Departure.UNREPORTED);
             return;
         }
         lease = acquired;
-        acquired.keep(event -> onLease(acquired, event));
+        acquired.startRenewing(event -> onLeaseEvent(acquired, event));
         if (dirty && lock.lockDelay().isPositive()) {
-            state = State.DELAYING;
-            engine.after(NANOSECONDS.convert(lock.lockDelay()), () -> onDelayOver(acquired));
+            state = State.IN_LOCK_DELAY;
+            engine.schedule(NANOSECONDS.convert(lock.lockDelay()), () -> onLockDelayElapsed(acquired));
             return;
         }
         if (!dirty && freeSince != null) {
             long took = engine.now().mostSince(freeSince);
-            engine.outside(() -> contenders.observer.handedOver(lock.name(), took));
+            engine.runAfterTask(() -> contenderContext.observer.handedOver(lock.name(), took));
         }
-        report(acquired);
+        deliverLease(acquired);
     }
 
-    private void onDelayOver(Lease acquired) {
-        if (state == State.DELAYING && lease == acquired && acquired.isHeld()) {
-            report(acquired);
+    private void onLockDelayElapsed(Lease acquired) {
+        if (state == State.IN_LOCK_DELAY && lease == acquired && acquired.isHeld()) {
+            deliverLease(acquired);
         }
     }
 
-    private void report(Lease acquired) {
-        acquired.report();
+    private void deliverLease(Lease acquired) {
+        acquired.markDeliveredToCaller();
         finish(new Acquisition.Acquired(acquired));
     }
 
-    private void onLease(Lease of, LeaseEvent event) {
+    private void onLeaseEvent(Lease of, LeaseEvent event) {
         boolean isOver = event instanceof LeaseEvent.Ended;
         if (state == State.ACQUIRED) {
             callListener(() -> listener.onLease(event));
             if (isOver) {
-                contenders.unregister(end);
+                contenderContext.removeCloseHandler(onEngineClosed);
             }
-        } else if (state == State.DELAYING && isOver && lease == of) {
+        } else if (state == State.IN_LOCK_DELAY && isOver && lease == of) {
             lease = null;
             lastRefusal = new Acquisition.NoQuorum(0, engine.quorum, List.of());
-            waitOn();
+            waitOrGiveUp();
         }
     }
 
-    private void onRefused(Acquisition why, long roundTrip) {
-        if (state == State.OVER) {
+    private void onRefused(Acquisition refusal, long roundTripNanos) {
+        if (state == State.FINISHED) {
             return;
         }
-        lastRefusal = why;
+        lastRefusal = refusal;
         // If a quorum voted but the attempt still failed, the lock looks free. Without a backoff, the next attempt
         // would follow at once.
-        boolean looksFree = watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == 0;
-        if (why instanceof Acquisition.Contended || (why instanceof Acquisition.NoQuorum && looksFree)) {
-            backOff(roundTrip);
+        boolean looksFree = watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
+        if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && looksFree)) {
+            startBackoff(roundTripNanos);
         } else {
-            splits = 0;
+            consecutiveSplitVotes = 0;
         }
-        if (why instanceof Acquisition.HeldByAnother) {
-            noteHolder();
+        if (refusal instanceof Acquisition.HeldByAnother) {
+            recordHolderSeen();
         }
-        if (policy.isFinalRefusal(why, watch)) {
-            finish(why);
+        if (policy.isFinalRefusal(refusal, watch)) {
+            finish(refusal);
             return;
         }
-        callListener(() -> listener.onRefusal(why));
-        waitOn();
+        callListener(() -> listener.onRefusal(refusal));
+        waitOrGiveUp();
     }
 
     /** Enters the {@code WAITING} state and joins the queue, or gives up if the timeout has passed. */
-    private void waitOn() {
+    private void waitOrGiveUp() {
         Tick now = engine.now();
-        if (wait == Long.MAX_VALUE) {
-            policy.computeTimeoutNanos(lastRefusal, watch, queue.waiterId(), now)
+        if (timeoutNanos == Long.MAX_VALUE) {
+            policy.computeTimeoutNanos(lastRefusal, watch, queuedWaiter.waiterId(), now)
                     .ifPresent(nanos -> setTimeout(now, nanos));
         }
-        if (now.mostSince(startedAt) >= wait) {
-            giveUp(lastRefusal);
+        if (now.mostSince(startedAt) >= timeoutNanos) {
+            retryOrGiveUp(lastRefusal);
             return;
         }
         state = State.WAITING;
-        RecordWatch shared = queue.enter(watch, startedAt);
+        RecordWatch shared = queuedWaiter.enter(watch, startedAt);
         if (policy.usesSharedWatch()) {
             watch = shared;
         }
-        evaluate();
+        evaluateNextAttempt();
     }
 
     /** Makes the wait time out {@code nanos} after {@code now}. With 0, the contender does not wait at all. */
     private void setTimeout(Tick now, long nanos) {
         if (nanos == 0) {
-            wait = 0;
+            timeoutNanos = 0;
         } else {
-            wait = now.mostSince(startedAt) + nanos;
-            waitEnd = engine.after(nanos, this::onWaitedLongEnough);
+            timeoutNanos = now.mostSince(startedAt) + nanos;
+            timeoutTimer = engine.schedule(nanos, this::onTimeout);
         }
     }
 
     /** Decides whether a waiting contender makes an attempt now, stops, or schedules another evaluation. */
-    private void evaluate() {
+    private void evaluateNextAttempt() {
         if (state != State.WAITING) {
             return;
         }
-        cancelNext();
+        cancelNextAction();
         Tick now = engine.now();
-        long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
+        long until = watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now);
         if (until > 0 && policy.shouldStopWhileUnavailable(watch)) {
-            giveUp(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
+            retryOrGiveUp(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
@@ -392,42 +392,42 @@ final class SlotContender {
             finish(lastRefusal);
             return;
         }
-        if (!queue.isJoined()) {
+        if (!queuedWaiter.isJoined()) {
             return; // Its first poll, at the front of the local queue, triggers the next evaluation.
         }
         if (until > 0) {
-            takeableSince = null;
+            acquirableSince = null;
             if (holder.isPresent()) {
-                noteHolder();
+                recordHolderSeen();
             }
             if (until < Long.MAX_VALUE) {
-                next = engine.after(until, this::evaluate);
+                nextActionTimer = engine.schedule(until, this::evaluateNextAttempt);
             }
             return;
         }
-        if (queue.onlyPolls() && !watch.isReservedFor(queue.waiterId())) {
-            takeableSince = null;
+        if (queuedWaiter.isPollingOnly() && !watch.isReservedFor(queuedWaiter.waiterId())) {
+            acquirableSince = null;
             return; // The observation may be stale. The waiter polls again when it resubscribes.
         }
-        if (takeableSince == null) {
-            queue.onTakeable();
+        if (acquirableSince == null) {
+            queuedWaiter.onLockAcquirable();
         }
-        Tick since = takeableSince == null ? now : takeableSince;
-        takeableSince = since;
-        long turn = (watch.isReservedFor(queue.waiterId()) ? 0 : queue.untilTurn()) - now.leastSince(since);
-        long stayBack = backOff - now.leastSince(backOffSince);
-        if ((!standingDown || stayBack <= 0) && sawHolder && freeSince == null) {
+        Tick since = acquirableSince == null ? now : acquirableSince;
+        acquirableSince = since;
+        long queueDelayNanos = (watch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos()) - now.leastSince(since);
+        long remainingBackoffNanos = backoffNanos - now.leastSince(backoffStartedAt);
+        if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
         }
-        long delay = Math.max(Math.max(turn, stayBack), queue.untilPreferredWaitersReturn(now));
+        long delay = Math.max(Math.max(queueDelayNanos, remainingBackoffNanos), queuedWaiter.nanosUntilPreferredWaitersRejoin(now));
         if (delay > 0) {
-            next = engine.after(delay, this::evaluate);
+            nextActionTimer = engine.schedule(delay, this::evaluateNextAttempt);
         } else {
-            attempt();
+            submitAttempt();
         }
     }
 
-    private void noteHolder() {
+    private void recordHolderSeen() {
         sawHolder = true;
         freeSince = null;
     }
@@ -435,35 +435,35 @@ final class SlotContender {
     /**
      * Sets a randomized exponential backoff after split or missing votes, so that contenders retry at different times.
      */
-    private void backOff(long roundTrip) {
-        splits = Math.min(splits + 1, MOST_SPLITS);
-        long step = Math.max(roundTrip, WaitQueue.STEP / 4);
-        double steps = 1 + engine.environment.random().nextDouble() * (1 << splits);
-        backOffSince = engine.now();
-        backOff = Math.min((long) (step * steps), timing.pollEvery());
+    private void startBackoff(long roundTripNanos) {
+        consecutiveSplitVotes = Math.min(consecutiveSplitVotes + 1, MAX_BACKOFF_EXPONENT);
+        long step = Math.max(roundTripNanos, QueuedWaiter.DELAY_PER_RANK_NANOS / 4);
+        double steps = 1 + engine.environment.random().nextDouble() * (1 << consecutiveSplitVotes);
+        backoffStartedAt = engine.now();
+        backoffNanos = Math.min((long) (step * steps), timing.pollEvery());
     }
 
     private void onObserved(int node, Reply.Observed observed) {
-        claims.releaseLeftover(node, lock, slot, observed.record());
-        watch.saw(node, observed.record(), observed.number(), engine.now());
-        Optional<Holder> now = watch.holder(startedAt);
-        if (!now.equals(holder) && state != State.OVER && state != State.ACQUIRED) {
-            holder = now;
-            callListener(() -> listener.onHolder(now));
+        claimRegistry.releaseLeftover(node, lock, slot, observed.record());
+        watch.recordObservation(node, observed.record(), observed.number(), engine.now());
+        Optional<Holder> current = watch.holder(startedAt);
+        if (!current.equals(holder) && state != State.FINISHED && state != State.ACQUIRED) {
+            holder = current;
+            callListener(() -> listener.onHolder(current));
         }
-        evaluate();
+        evaluateNextAttempt();
     }
 
     /**
      * Handles the timeout of a waiting contender. A contender in {@code lockDelay} continues, because otherwise the
      * next holder would have to wait for that delay again.
      */
-    private void onWaitedLongEnough() {
+    private void onTimeout() {
         if (state == State.WAITING) {
             Tick now = engine.now();
-            Duration until = Duration.ofNanos(watch.untilTakeable(queue.waiterId(), startedAt, now));
-            giveUp(
-                    until.equals(Patience.FOREVER)
+            Duration until = Duration.ofNanos(watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
+            retryOrGiveUp(
+                    until.equals(WaitMode.FOREVER)
                             ? lastRefusal
                             : Attempt.refusal(engine, watch, startedAt, until).orElse(lastRefusal));
         }
@@ -473,14 +473,14 @@ final class SlotContender {
      * Finishes with this refusal, or schedules a retry if the refusal may be spurious. Callers skip their work after a
      * refusal, so if all of them were refused because of failed attempts, nobody would do the work.
      */
-    private void giveUp(Acquisition why) {
-        if (retries < MOST_RETRIES && policy.retriesUncertainRefusals() && isUncertain(why)) {
+    private void retryOrGiveUp(Acquisition refusal) {
+        if (uncertainRefusalRetries < MAX_UNCERTAIN_REFUSAL_RETRIES && policy.retriesUncertainRefusals() && isUncertainRefusal(refusal)) {
             state = State.ATTEMPTING;
-            cancelNext();
+            cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
-            next = engine.after((long) (jitter * (FIRST_RETRY << retries++)), this::attempt);
+            nextActionTimer = engine.schedule((long) (jitter * (INITIAL_RETRY_DELAY_NANOS << uncertainRefusalRetries++)), this::submitAttempt);
         } else {
-            finish(why);
+            finish(refusal);
         }
     }
 
@@ -488,51 +488,51 @@ final class SlotContender {
      * Whether the refusal may be caused by failed attempts instead of a real holder. With one node down, two contenders
      * can split the votes. After an outage, even a quorum can still show a failed attempt.
      */
-    private boolean isUncertain(Acquisition why) {
-        return switch (why) {
-            case Acquisition.Contended _ -> engine.failedLately() > 0;
+    private boolean isUncertainRefusal(Acquisition refusal) {
+        return switch (refusal) {
+            case Acquisition.Contended _ -> engine.countRecentlyFailedNodes() > 0;
             case Acquisition.HeldByAnother _ ->
-                engine.nodes() - engine.failedLately() < engine.quorum && !watch.sawRenewal(startedAt);
+                engine.nodeCount() - engine.countRecentlyFailedNodes() < engine.quorum && !watch.sawRenewal(startedAt);
             default -> false;
         };
     }
 
-    private void cancelNext() {
-        if (next != null) {
-            next.cancel();
-            next = null;
+    private void cancelNextAction() {
+        if (nextActionTimer != null) {
+            nextActionTimer.cancel();
+            nextActionTimer = null;
         }
     }
 
     private void finish(Acquisition acquisition) {
-        if (state == State.OVER) {
+        if (state == State.FINISHED) {
             return;
         }
         boolean isAcquired = acquisition instanceof Acquisition.Acquired;
-        boolean hasLooked = state != State.NEW;
-        Lease delayed = state == State.DELAYING && !isAcquired ? lease : null;
-        state = isAcquired ? State.ACQUIRED : State.OVER;
-        cancelNext();
-        if (waitEnd != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
-            waitEnd.cancel();
-            waitEnd = null;
+        boolean hasStarted = state != State.NEW;
+        Lease delayed = state == State.IN_LOCK_DELAY && !isAcquired ? lease : null;
+        state = isAcquired ? State.ACQUIRED : State.FINISHED;
+        cancelNextAction();
+        if (timeoutTimer != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
+            timeoutTimer.cancel();
+            timeoutTimer = null;
         }
         if (!isAcquired) {
-            contenders.unregister(end);
+            contenderContext.removeCloseHandler(onEngineClosed);
             // A contender that never started must not replace cached observations with its empty watch.
-            if (hasLooked) {
-                contenders.remember(name, watch);
+            if (hasStarted) {
+                contenderContext.cacheWatch(slotName, watch);
             }
         }
         if (delayed != null) {
             delayed.release("", Departure.UNREPORTED);
         }
         callListener(() -> listener.onResult(acquisition));
-        queue.leave();
+        queuedWaiter.leave();
     }
 
     private void callListener(Runnable notice) {
-        notices.add(notice);
-        engine.outside(() -> callbacks.execute(notices::drain));
+        listenerEvents.add(notice);
+        engine.runAfterTask(() -> callbacks.execute(listenerEvents::drain));
     }
 }

@@ -46,47 +46,47 @@ public enum Standing {
      * The unit of queue position offsets, about a year. A waiter with an offset of one step is queued as if it had
      * arrived this much later.
      */
-    private static final long STEP = 1_000_000_000_000_000L / 32;
+    private static final long POSITION_STEP_MICROS = 1_000_000_000_000_000L / 32;
 
     /**
      * The head start that a waiter gives to others, for each step of its offset. For one preference rank of
      * {@link #WORKS}, that adds up to more than a notification takes on a busy host.
      */
-    private static final long HEAD_START = Duration.ofMillis(250).toNanos() / 32;
+    private static final long HEAD_START_PER_STEP_NANOS = Duration.ofMillis(250).toNanos() / 32;
 
     /**
      * This priority's offset of the queue position, in steps. Other versions read it from the queue, so it must never
      * change. They put the boundary of a priority 16 steps ahead of this offset.
      */
-    private final double steps;
+    private final double offsetSteps;
 
     /**
      * The additional offset for each preference rank, in steps. The last rank stays ahead of the next priority's
      * boundary.
      */
-    private final double stepsApart;
+    private final double stepsPerPreference;
 
-    Standing(double steps, double stepsApart) {
-        this.steps = steps;
-        this.stepsApart = stepsApart;
+    Standing(double steps, double stepsPerPreference) {
+        this.offsetSteps = steps;
+        this.stepsPerPreference = stepsPerPreference;
     }
 
     /** Returns the queue position of a waiter that arrived at this wall time, in microseconds. */
-    long place(long arrivedAt, int preference) {
-        return arrivedAt + (long) (steps(preference) * STEP);
+    long queuePosition(long arrivedAt, int preference) {
+        return arrivedAt + (long) (totalOffsetSteps(preference) * POSITION_STEP_MICROS);
     }
 
     /**
      * Returns this priority's boundary: a queue position behind all waiters with a higher priority, and ahead of all
      * others.
      */
-    long front(long wallMicros) {
+    long boundaryPosition(long wallMicros) {
         long ahead = switch (this) {
-            case DEGRADED -> 4 * STEP;
-            case IDLE -> STEP + STEP / 32;
-            case WORKS, STARTING, FAILING, LEAVING -> 16 * STEP;
+            case DEGRADED -> 4 * POSITION_STEP_MICROS;
+            case IDLE -> POSITION_STEP_MICROS + POSITION_STEP_MICROS / 32;
+            case WORKS, STARTING, FAILING, LEAVING -> 16 * POSITION_STEP_MICROS;
         };
-        return place(wallMicros, 0) - ahead;
+        return queuePosition(wallMicros, 0) - ahead;
     }
 
     /**
@@ -94,15 +94,15 @@ public enum Standing {
      * microseconds.
      */
     public static boolean couldWork(long place, long wallMicros) {
-        return place < FAILING.front(wallMicros);
+        return place < FAILING.boundaryPosition(wallMicros);
     }
 
     /** Returns the nanoseconds for which a waiter leaves a free lock to the waiters ahead of it, which may be gone. */
-    long headStart(int preference) {
-        return (long) (steps(preference) * HEAD_START);
+    long headStartNanos(int preference) {
+        return (long) (totalOffsetSteps(preference) * HEAD_START_PER_STEP_NANOS);
     }
 
-    private double steps(int preference) {
-        return steps + stepsApart * Math.clamp(preference, 0, LAST_PREFERENCE);
+    private double totalOffsetSteps(int preference) {
+        return offsetSteps + stepsPerPreference * Math.clamp(preference, 0, LAST_PREFERENCE);
     }
 }

@@ -20,10 +20,10 @@ import java.util.random.RandomGenerator;
  */
 public final class SystemEnvironment implements Environment {
 
-    private static final double DRIFT_OF_THREE_CLOCKS = 0.05;
-    private static final double DRIFT_OF_NANO_TIME = 0.10;
+    private static final double LINUX_CLOCKS_MAX_DRIFT = 0.05;
+    private static final double NANO_TIME_MAX_DRIFT = 0.10;
 
-    private final boolean hasThreeClocks = System.getProperty("os.name").equals("Linux");
+    private final boolean hasLinuxClocks = System.getProperty("os.name").equals("Linux");
     private final RandomGenerator random = new SecureRandom();
     private final Executor callbacks;
     private final ScheduledThreadPoolExecutor timers = new ScheduledThreadPoolExecutor(1, task -> {
@@ -49,7 +49,7 @@ public final class SystemEnvironment implements Environment {
         // The timer thread exits after ten idle seconds, so this object needs no close method.
         timers.setKeepAliveTime(10, TimeUnit.SECONDS);
         timers.allowCoreThreadTimeOut(true);
-        if (hasThreeClocks) {
+        if (hasLinuxClocks) {
             // Linking clock_gettime takes a noticeable part of the startup time, so start it now in the background.
             Thread.ofPlatform().daemon().name("holdfast-clock").start(this::now);
         }
@@ -58,12 +58,12 @@ public final class SystemEnvironment implements Environment {
     /** Reads three clocks with {@code clock_gettime} on Linux, and only {@link System#nanoTime} elsewhere. */
     @Override
     public Tick now() {
-        return hasThreeClocks ? LinuxClocks.now() : Tick.of(System.nanoTime());
+        return hasLinuxClocks ? LinuxClocks.now() : Tick.of(System.nanoTime());
     }
 
     @Override
     public double drift() {
-        return hasThreeClocks ? DRIFT_OF_THREE_CLOCKS : DRIFT_OF_NANO_TIME;
+        return hasLinuxClocks ? LINUX_CLOCKS_MAX_DRIFT : NANO_TIME_MAX_DRIFT;
     }
 
     @Override

@@ -67,13 +67,13 @@ public record Tick(long boottime, long monotonic, long raw) {
     }
 
     /** Returns the later of the two readings, separately for each clock. */
-    Tick orLater(Tick other) {
+    Tick max(Tick other) {
         return new Tick(
                 Math.max(boottime, other.boottime), Math.max(monotonic, other.monotonic), Math.max(raw, other.raw));
     }
 
     /** Returns the earlier of the two readings, separately for each clock. */
-    Tick orEarlier(Tick other) {
+    Tick min(Tick other) {
         return new Tick(
                 Math.min(boottime, other.boottime), Math.min(monotonic, other.monotonic), Math.min(raw, other.raw));
     }

@@ -9,18 +9,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class ValidityLimit {
 
-    private final AtomicReference<@Nullable End> end = new AtomicReference<>();
+    private final AtomicReference<@Nullable Deadline> deadline = new AtomicReference<>();
 
-    private record End(Tick since, long nanos) {}
+    private record Deadline(Tick setAt, long remainingNanos) {}
 
     /** Sets the deadline to this many nanoseconds from now, unless it is already earlier. */
-    void bringNearer(Tick now, long nanos) {
-        end.updateAndGet(_ -> new End(now, bound(now, nanos)));
+    void tightenDeadline(Tick now, long nanos) {
+        deadline.updateAndGet(_ -> new Deadline(now, capNanos(now, nanos)));
     }
 
     /** Shortens a validity of this many nanoseconds from now, so that it does not extend beyond the deadline. */
-    long bound(Tick now, long nanos) {
-        End known = end.get();
-        return known == null ? nanos : Math.clamp(known.nanos - now.mostSince(known.since), 0, Math.max(nanos, 0));
+    long capNanos(Tick now, long nanos) {
+        Deadline known = deadline.get();
+        return known == null ? nanos : Math.clamp(known.remainingNanos - now.mostSince(known.setAt), 0, Math.max(nanos, 0));
     }
 }

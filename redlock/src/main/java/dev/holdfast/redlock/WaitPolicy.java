@@ -18,10 +18,10 @@ sealed interface WaitPolicy {
      *
      * @param startedAt when the contender was created. Older observations of the lock are ignored
      */
-    static WaitPolicy of(Patience patience, Environment environment, LeaseTiming timing, Tick startedAt) {
-        return switch (patience) {
-            case Patience.Once _, Patience.For _, Patience.Forever _ -> new Standard();
-            case Patience.WhileVanished(var onlyIfOverdue) ->
+    static WaitPolicy of(WaitMode waitMode, Environment environment, LeaseTiming timing, Tick startedAt) {
+        return switch (waitMode) {
+            case WaitMode.NoWait _, WaitMode.Timed _, WaitMode.Forever _ -> new Standard();
+            case WaitMode.WhileVanished(var onlyIfOverdue) ->
                 onlyIfOverdue
                         ? new WhileOverdue(environment, timing, startedAt)
                         : new WhileVanished(environment, timing, startedAt);
@@ -136,7 +136,7 @@ sealed interface WaitPolicy {
         /** Allows the rest of the holder's lease plus one poll interval, or no wait if too few nodes have responded. */
         @Override
         public OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now) {
-            long remainingLeaseNanos = watch.untilTakeable(waiterId, startedAt, now);
+            long remainingLeaseNanos = watch.nanosUntilAcquirable(waiterId, startedAt, now);
             return OptionalLong.of(
                     remainingLeaseNanos == Long.MAX_VALUE
                             ? timeoutNanosIfExpiryUnknown(lastRefusal)
@@ -150,7 +150,7 @@ sealed interface WaitPolicy {
 
         @Override
         public boolean shouldStopWhileUnavailable(RecordWatch watch) {
-            return sawLiveHolder(watch) || watch.keptMillis(startedAt, environment.wallMicros() / 1000) > 0;
+            return sawLiveHolder(watch) || watch.remainingKeepForMillis(startedAt, environment.wallMicros() / 1000) > 0;
         }
 
         @Override
@@ -163,7 +163,7 @@ sealed interface WaitPolicy {
          * minority may show a failed attempt. Also records the first holder.
          */
         private boolean sawLiveHolder(RecordWatch watch) {
-            Optional<String> holding = watch.holdingAttempt(startedAt);
+            Optional<String> holding = watch.holderAttemptId(startedAt);
             firstHolderAttemptId = firstHolderAttemptId.or(() -> holding);
             return watch.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(firstHolderAttemptId));
         }
@@ -218,7 +218,7 @@ sealed interface WaitPolicy {
             if (firstHolderAttemptId.isEmpty() || firstHolderExpired) {
                 return false;
             }
-            firstHolderExpired = watch.holdingAttempt(startedAt).equals(firstHolderAttemptId);
+            firstHolderExpired = watch.holderAttemptId(startedAt).equals(firstHolderAttemptId);
             return !firstHolderExpired;
         }
 
@@ -227,7 +227,7 @@ sealed interface WaitPolicy {
          * because a local clock that is behind would later make a crashed holder's lease look unexpired.
          */
         private boolean isHolderUnexpiredAtFirstSight(RecordWatch watch) {
-            return firstHolderAttemptId.isEmpty() && watch.isInTime(startedAt, environment.wallMicros());
+            return firstHolderAttemptId.isEmpty() && watch.isLeaseUnexpiredByWallClock(startedAt, environment.wallMicros());
         }
     }
 }

@@ -100,8 +100,8 @@ class EarlyAdmissionTest {
     /** The guarantees name this limit. */
     @Test
     void afterTwoTotalLossesWallClocksMustAgreeWithinTheShortenedQuarantine() {
-        assertThat(TotalLosses.run(SafetyRules.ALL, ZERO, ofSeconds(10))).isNull();
-        assertThat(TotalLosses.run(SafetyRules.ALL, ZERO, ofSeconds(20))).startsWith("I4");
+        assertThat(TotalLosses.run(SafetyRules.DEFAULT, ZERO, ofSeconds(10))).isNull();
+        assertThat(TotalLosses.run(SafetyRules.DEFAULT, ZERO, ofSeconds(20))).startsWith("I4");
     }
 
     @ParameterizedTest

@@ -30,8 +30,8 @@ class LeaseFileTest {
 
     private final FakeDirectory directory = new FakeDirectory();
     private final LeaseFile file = directory.newFile();
-    private final List<LeaseFile.Place> places =
-            IntStream.range(0, 12).mapToObj(_ -> file.newPlace()).toList();
+    private final List<LeaseFile.FileEntry> places =
+            IntStream.range(0, 12).mapToObj(_ -> file.newFileEntry()).toList();
     private final Map<Integer, String> written = new HashMap<>();
 
     static LongStream seeds() {
@@ -119,10 +119,10 @@ class LeaseFileTest {
     @Test
     void fileGrowsOnlyWithTheRecordsThatItHasAtOnce() {
         for (int lease = 0; lease < 10_000; lease++) {
-            LeaseFile.Place place = file.newPlace();
-            place.write(new byte[500]);
-            place.write(new byte[500]);
-            place.erase();
+            LeaseFile.FileEntry fileEntry = file.newFileEntry();
+            fileEntry.write(new byte[500]);
+            fileEntry.write(new byte[500]);
+            fileEntry.erase();
         }
 
         assertThat(directory.bytes()).hasSize(4096);
@@ -132,7 +132,7 @@ class LeaseFileTest {
     void fileOfAnotherVersionIsIgnored() {
         places.getFirst().write(new byte[1]);
         byte[] bytes = directory.bytes();
-        ByteBuffer.wrap(bytes).putInt(8, LeaseFile.VERSION + 1);
+        ByteBuffer.wrap(bytes).putInt(8, LeaseFile.FORMAT_VERSION + 1);
 
         assertThat(read(bytes)).isEmpty();
         assertThat(directory.problems).singleElement().asString().contains("format is 2");
@@ -155,7 +155,7 @@ class LeaseFileTest {
                 11,
                 12,
                 new Tick(13, 14, 15),
-                new Promises(new Tick(16, 17, 18), false),
+                new GrantedValidity(new Tick(16, 17, 18), false),
                 acknowledged,
                 Optional.of(new Tick(19, 20, 21)),
                 "é\0\n");
@@ -165,17 +165,17 @@ class LeaseFileTest {
     void leaseIsReadOnlyFromAllOfItsBytes() {
         byte[] bytes = lease().toBytes();
 
-        assertThat(SavedLease.of(bytes)).contains(lease());
+        assertThat(SavedLease.fromBytes(bytes)).contains(lease());
         assertThat(IntStream.rangeClosed(0, bytes.length + 1).filter(length -> length != bytes.length))
-                .allMatch(length -> SavedLease.of(Arrays.copyOf(bytes, length)).isEmpty());
+                .allMatch(length -> SavedLease.fromBytes(Arrays.copyOf(bytes, length)).isEmpty());
     }
 
     /** A sidecar of another version reads the file after an upgrade in place. */
     @Test
     void formatChangesOnlyWithItsVersion() {
         places.getFirst().write(lease().toBytes());
-        String digest = HexFormat.of().formatHex(SavedLeases.digest(new String(directory.bytes(), ISO_8859_1)), 0, 8);
+        String digest = HexFormat.of().formatHex(SavedLeases.sha256(new String(directory.bytes(), ISO_8859_1)), 0, 8);
 
-        assertThat(LeaseFile.VERSION + " " + digest).isEqualTo("1 2c7b1f60c4bad2c2");
+        assertThat(LeaseFile.FORMAT_VERSION + " " + digest).isEqualTo("1 2c7b1f60c4bad2c2");
     }
 }

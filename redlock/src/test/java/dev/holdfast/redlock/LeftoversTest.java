@@ -178,7 +178,7 @@ class LeftoversTest {
 
     @Test
     void nodeThatIsDownGetsOneReleaseAtATimeAndThenOnlyTheLatestOnes() {
-        List<Lease> leases = IntStream.range(0, ReleaseRetries.MOST + 100)
+        List<Lease> leases = IntStream.range(0, ReleaseRetries.MAX_PENDING_RELEASES + 100)
                 .mapToObj(key -> acquire(Lock.key("orders/" + key, LEASE)))
                 .toList();
         nodes.server(2).reachable(false);
@@ -197,6 +197,6 @@ class LeftoversTest {
         assertThat(sent.stream()
                         .map(release -> ((Request.Release) release).attempt())
                         .distinct())
-                .hasSize(ReleaseRetries.MOST);
+                .hasSize(ReleaseRetries.MAX_PENDING_RELEASES);
     }
 }

@@ -98,7 +98,7 @@ class ManyKeysTest {
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
         ask(nodes.client("holder", LEASE), lock, Duration.ZERO);
-        List<Redlock> clients = clients(500 / Line.FRONT);
+        List<Redlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_AT_FRONT);
         int idle = requestsIn(LEASE);
         queueUp(clients, lock, Contender.FOREVER);
         nodes.pass(LEASE);
@@ -115,6 +115,6 @@ class ManyKeysTest {
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
-        clients.forEach(client -> IntStream.range(0, Line.FRONT).forEach(_ -> ask(client, lock, wait)));
+        clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> ask(client, lock, wait)));
     }
 }

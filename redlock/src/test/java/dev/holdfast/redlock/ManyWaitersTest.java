@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A process with more waiters for one key than the front of its {@link Line} holds. */
+/** A process with more waiters for one key than the front of its {@link LocalWaitQueue} holds. */
 class ManyWaitersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);

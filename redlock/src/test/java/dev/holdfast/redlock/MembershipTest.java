@@ -14,7 +14,7 @@ class MembershipTest {
     private static final List<String> FRA = List.of("fra", "dub");
     private static final List<String> DUB = List.of("dub", "fra");
 
-    private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.ALL, NodeRules.ALL);
+    private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.ALL);
 
     @Test
     void newSetStartsAfterTwoLongestLeases() {

@@ -107,7 +107,7 @@ class MutationTest {
 
     private static Finding targeted(Mutant mutant) {
         Settings settings = Settings.of(1);
-        String unbroken = TargetedSchedules.run(mutant.rule(), SafetyRules.ALL, NodeRules.ALL);
+        String unbroken = TargetedSchedules.run(mutant.rule(), SafetyRules.DEFAULT, NodeRules.ALL);
         assertThat(unbroken).as("%s, with all rules", mutant.rule()).isNull();
         NodeRules nodeRules = mutant.node().apply(settings);
         String broken = TargetedSchedules.run(mutant.rule(), mutant.client().apply(settings), nodeRules);

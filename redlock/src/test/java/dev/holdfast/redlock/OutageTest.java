@@ -42,9 +42,9 @@ class OutageTest {
         ask(closed, LOCK, Duration.ZERO);
         nodes.pass(SECOND);
 
-        Engine engine = closed.contenders().engine;
+        Engine engine = closed.contenderContext().engine;
         engine.run(() -> {
-            engine.ask(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
+            engine.send(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
             closed.close();
         });
         nodes.pass(SECOND);

@@ -115,12 +115,12 @@ class OverdueHolderTest {
         Random random = new Random(81);
         long token = 1_790_000_000_000_000L;
         for (int lease = 0; lease < 100; lease++) {
-            long saved = random.nextInt(3) * SafetyRules.SKIPPED_OPERATIONS + 1;
+            long saved = random.nextInt(3) * SafetyRules.SEQUENCE_GAP_ON_RESUME + 1;
             long last = saved;
             for (int renewal = 0; renewal < 100; renewal++) {
                 long next =
-                        RenewalTime.nextOperation(last, token, token + (random.nextLong() >> random.nextInt(12, 50)));
-                assertThat(next).isGreaterThan(last).isLessThan(SafetyRules.ALL.operationAfter(saved));
+                        RenewalTime.nextSequenceNumber(last, token, token + (random.nextLong() >> random.nextInt(12, 50)));
+                assertThat(next).isGreaterThan(last).isLessThan(SafetyRules.DEFAULT.sequenceNumberAfterResume(saved));
                 last = next;
             }
         }

@@ -158,7 +158,7 @@ class PromiseTest {
     @ParameterizedTest
     @CsvSource({"2, 5, 5", "8, 2, 8"})
     void nextHolderFollowsAnAnnouncedEndWithoutARelease(int promised, int killedIn, int free) {
-        FakePod pod = new FakePod(nodes, LEASE, SafetyRules.ALL);
+        FakePod pod = new FakePod(nodes, LEASE, SafetyRules.DEFAULT);
         Lock lock = Lock.named("payments", LEASE);
         pod.hold(lock).promise(Duration.ofSeconds(promised));
         CompletableFuture<Acquisition> next = ask(nodes.client("b", LEASE), lock, Contender.FOREVER);

@@ -19,10 +19,10 @@ class ReleasedLeasesTest {
     void everyLeaseOpensWithItsTokenAndItsLength() throws IOException {
         assertThat(format2.leases())
                 .extracting(
-                        SavedLease::lock,
+                        SavedLease::lockName,
                         SavedLease::token,
-                        SavedLease::attempt,
-                        lease -> Duration.ofNanos(lease.renewedLease()).toSeconds(),
+                        SavedLease::attemptId,
+                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798421465881811L, attempt("8"), 30L, true),
@@ -36,10 +36,10 @@ class ReleasedLeasesTest {
     void everyLeaseInSharedMemoryOpensWithItsTokenAndItsLength() throws IOException {
         assertThat(new ReleasedLeases("fe749976").leases())
                 .extracting(
-                        SavedLease::lock,
+                        SavedLease::lockName,
                         SavedLease::token,
-                        SavedLease::attempt,
-                        lease -> Duration.ofNanos(lease.renewedLease()).toSeconds(),
+                        SavedLease::attemptId,
+                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798665421011838L, attemptOfFormat3("7"), 30L, true),
@@ -55,10 +55,10 @@ class ReleasedLeasesTest {
     void everyLeaseOfFormat4OpensWithItsTokenAndItsLength() throws IOException {
         assertThat(new ReleasedLeases("eaf571bc").leases())
                 .extracting(
-                        SavedLease::lock,
+                        SavedLease::lockName,
                         SavedLease::token,
-                        SavedLease::attempt,
-                        lease -> Duration.ofNanos(lease.renewedLease()).toSeconds(),
+                        SavedLease::attemptId,
+                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798797422215867L, attemptOfFormat4("8"), 30L, true),
@@ -77,7 +77,7 @@ class ReleasedLeasesTest {
         assertThat(new ReleasedLeases(version).records())
                 .hasSize(leases)
                 .allSatisfy(bytes ->
-                        assertThat(SavedLease.of(bytes).orElseThrow().toBytes()).isEqualTo(bytes));
+                        assertThat(SavedLease.fromBytes(bytes).orElseThrow().toBytes()).isEqualTo(bytes));
     }
 
     private static String attempt(String number) {

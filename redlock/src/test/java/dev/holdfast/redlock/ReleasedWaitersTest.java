@@ -37,7 +37,7 @@ class ReleasedWaitersTest {
     void holderFindsTheWaiterWhoseApplicationAsks() throws Exception {
         try (RedisCluster cluster = new RedisCluster(1, LEASE)) {
             assertThat(restore(cluster, "holder")
-                            .askingWaiter(Lock.named("payments", LEASE), 0)
+                            .findRequestingWaiter(Lock.named("payments", LEASE), 0)
                             .get())
                     .hasValue("waiter");
         }
@@ -48,7 +48,7 @@ class ReleasedWaitersTest {
         try (RedisCluster cluster = new RedisCluster(1, LEASE)) {
             CompletableFuture<Optional<Map<String, Long>>> roster = new CompletableFuture<>();
 
-            restore(cluster, "failing").unreachable().enlist("", Duration.ZERO, roster::complete);
+            restore(cluster, "failing").unreachableMarksRoster().enlist("", Duration.ZERO, roster::complete);
 
             assertThat(roster.get().orElseThrow()).containsOnlyKeys("payments");
         }
@@ -63,7 +63,7 @@ class ReleasedWaitersTest {
                 .orElseThrow();
         long place = Long.parseLong(idle.id().substring(0, idle.id().indexOf('.')));
 
-        assertThat(Instant.EPOCH.plus(place - Standing.IDLE.place(0, 0), ChronoUnit.MICROS))
+        assertThat(Instant.EPOCH.plus(place - Standing.IDLE.queuePosition(0, 0), ChronoUnit.MICROS))
                 .isBetween(idle.expiry().minus(LEASE), idle.expiry());
     }
 

@@ -26,7 +26,7 @@ class ResumeTest {
     private static final Lock LOCK = Lock.key("payments", LEASE);
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
-    private final FakePod pod = new FakePod(nodes, LONGEST, SafetyRules.ALL);
+    private final FakePod pod = new FakePod(nodes, LONGEST, SafetyRules.DEFAULT);
 
     private CompletableFuture<Acquisition> other() {
         return ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
@@ -347,7 +347,7 @@ class ResumeTest {
 
     @Test
     void acknowledgementOfAServerThatWasReplacedDuringTheRestartEnds() {
-        FakeExternalNodes external = new FakeExternalNodes(SafetyRules.ALL, NodeRules.ALL);
+        FakeExternalNodes external = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.ALL);
         NodeState a = external.votingServer();
         NodeState b = external.votingServer();
         NodeState c = external.votingServer();

@@ -58,12 +58,12 @@ class SavedLeasesTest {
                 1,
                 1,
                 tick,
-                new Promises(tick, true),
+                new GrantedValidity(tick, true),
                 List.of(),
                 Optional.empty(),
                 note);
         for (int i = 0; i < leases; i++) {
-            saved.newPlace().write(lease.toBytes());
+            saved.newFileEntry().write(lease.toBytes());
         }
     }
 
@@ -94,7 +94,7 @@ class SavedLeasesTest {
     void fileStopsGrowingAtItsLargestSize() throws IOException {
         leave(3000, "x".repeat(SavedLeases.LONGEST_NOTE));
 
-        assertThat(Files.size(directory.resolve("leases"))).isEqualTo(LeaseFile.LARGEST);
+        assertThat(Files.size(directory.resolve("leases"))).isEqualTo(LeaseFile.MAX_FILE_BYTES);
         assertThat(problems).singleElement().asString().contains("largest size");
     }
 

@@ -44,7 +44,7 @@ class SlowNodesTest {
         List<CompletableFuture<Acquisition>> asked = askForKeys(2000);
         lease.release();
 
-        assertThat(sent).hasSize(AttemptLimit.MOST + 1).last().isInstanceOf(Request.Release.class);
+        assertThat(sent).hasSize(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT + 1).last().isInstanceOf(Request.Release.class);
         nodes.pass(Duration.ofSeconds(1));
         assertThat(asked).allMatch(result -> result.join() instanceof Acquisition.Acquired);
         assertThat(count(Request.Acquire.class)).isEqualTo(2000);
@@ -56,7 +56,7 @@ class SlowNodesTest {
         askForKeys(2000).reversed().forEach(result -> result.cancel(false));
         nodes.pass(Duration.ofSeconds(1));
 
-        assertThat(count(Request.Acquire.class)).isEqualTo(AttemptLimit.MOST);
+        assertThat(count(Request.Acquire.class)).isEqualTo(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT);
     }
 
     @Test

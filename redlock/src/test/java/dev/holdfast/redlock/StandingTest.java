@@ -203,7 +203,7 @@ class StandingTest {
         nodes.pass(MOMENT);
         nodes.server(0).reachable(false);
 
-        CompletableFuture<Optional<String>> found = holder.client.askingWaiter(LOCK, 0);
+        CompletableFuture<Optional<String>> found = holder.client.findRequestingWaiter(LOCK, 0);
         nodes.pass(Duration.ofSeconds(2));
 
         assertThat(found)
@@ -217,7 +217,7 @@ class StandingTest {
             nodes.server(i % 3).write(new Request.Observe(LOCK.name(), "0." + i / 3 + ".asking@pod", 60_000));
         }
 
-        CompletableFuture<Optional<String>> found = holder.client.askingWaiter(LOCK, 0);
+        CompletableFuture<Optional<String>> found = holder.client.findRequestingWaiter(LOCK, 0);
         nodes.pass(MOMENT);
 
         assertThat(found).isCompletedWithValue(Optional.of(""));

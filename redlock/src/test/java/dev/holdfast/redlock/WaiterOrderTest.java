@@ -78,18 +78,18 @@ class WaiterOrderTest {
         List<Standing> standings = List.of(Standing.values());
         for (int i = 0; i < 2000; i++) {
             Standing standing = standings.get(random.nextInt(standings.size()));
-            long place = standing.place(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
+            long place = standing.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
             for (Standing other : standings) {
-                assertThat(place < other.front(NOW)).isEqualTo(standing.compareTo(other) < 0);
+                assertThat(place < other.boundaryPosition(NOW)).isEqualTo(standing.compareTo(other) < 0);
             }
             assertThat(Standing.couldWork(place, NOW)).isEqualTo(standing.compareTo(Standing.FAILING) < 0);
             assertThat(Long.toString(place)).as("nodes compare places as text").hasSize(16);
         }
         assertThat(standings)
-                .extracting(standing -> (standing.place(NOW, 0) - NOW) / 1e15)
+                .extracting(standing -> (standing.queuePosition(NOW, 0) - NOW) / 1e15)
                 .containsExactly(0.0, 3.25, 3.439453125, 4.0, 6.0, 7.0);
-        assertThat((Standing.STARTING.front(NOW) - NOW) / 1e15).isEqualTo(3.5);
+        assertThat((Standing.STARTING.boundaryPosition(NOW) - NOW) / 1e15).isEqualTo(3.5);
     }
 
     @ParameterizedTest

@@ -34,7 +34,7 @@ final class Addresses {
     /** The clusters that share the nodes, beginning with that of the host. */
     List<String> clusters(SimHost host) {
         if (mistake != Mistake.LISTS_DIFFER) {
-            return Membership.ONE_CLUSTER;
+            return Membership.SINGLE_CLUSTER;
         }
         return host.index % 2 == 0 ? List.of("a", "b") : List.of("b", "a");
     }

@@ -276,7 +276,7 @@ final class Checker {
         }
     }
 
-    /** A contender with {@link Patience.WhileVanished} has its result. */
+    /** A contender with {@link WaitMode.WhileVanished} has its result. */
     void watched(SimApp app, long took) {
         Settings settings = simulation.settings;
         double lease = settings.longest.toNanos(); // A renewal may have extended the lease.

@@ -98,7 +98,7 @@ public final class ExternalFuzz {
                             fits ? last.members() : members,
                             members);
                 default ->
-                    new Change.Enter(place, (fits ? last.members() : members).at(place), members.at((place + 1) % 3));
+                    new Change.Enter(place, (fits ? last.members() : members).memberAt(place), members.memberAt((place + 1) % 3));
             };
         };
         CompletableFuture<Boolean> changed = new CompletableFuture<>();
@@ -130,7 +130,7 @@ public final class ExternalFuzz {
         return List.of(
                 sight.status().getClass(),
                 nonces.indexOf(sight.generation()),
-                sight.max(),
+                sight.greatestToken(),
                 members,
                 sight.inUse(),
                 sight.signed());

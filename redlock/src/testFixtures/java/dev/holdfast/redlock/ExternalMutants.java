@@ -18,19 +18,19 @@ final class ExternalMutants {
         return List.of(
                 ofClient("enough voters record a new server", s -> new SimRules(s) {
                     @Override
-                    int recordsNeeded(int nodes) {
+                    int votersNeededToReplace(int nodes) {
                         return 1;
                     }
                 }),
                 ofClient("the quarantine of a new server begins with its records", s -> new SimRules(s) {
                     @Override
-                    Tick quarantineFrom(Tick lostAt, Tick recordedAt) {
+                    Tick replacementQuarantineStart(Tick lostAt, Tick recordedAt) {
                         return lostAt;
                     }
                 }),
                 ofClient("a set starts only if every cluster has signed", s -> new SimRules(s) {
                             @Override
-                            boolean isAgreed(int signed, int clusters) {
+                            boolean haveAllClustersConfirmed(int signed, int clusters) {
                                 return signed > 0;
                             }
                         })
@@ -43,7 +43,7 @@ final class ExternalMutants {
                 }),
                 ofClient("a set starts after two quarantines", s -> new SimRules(s) {
                     @Override
-                    long quarantineToStart(long longestLease) {
+                    long bootstrapQuarantineNanos(long longestLease) {
                         return longestLease;
                     }
                 }),
@@ -62,7 +62,7 @@ final class ExternalMutants {
                 }),
                 ofClient("a server counts only after a recent look", s -> new SimRules(s) {
                     @Override
-                    boolean isLookRecent(Tick lookedAt, Tick now, long longestLease) {
+                    boolean isProbeRecent(Tick lookedAt, Tick now, long longestLease) {
                         return true;
                     }
                 }),

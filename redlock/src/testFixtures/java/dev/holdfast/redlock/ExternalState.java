@@ -118,7 +118,7 @@ final class ExternalState {
             String reached = look.reached().size() == members.places().size()
                     ? look.reached().get(place)
                     : Look.NOBODY;
-            if (reached.equals(members.at(place).generation()) && look.inUseMillis() > 0) {
+            if (reached.equals(members.memberAt(place).generation()) && look.inUseMillis() > 0) {
                 used.put(place, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
             }
             if (isInUse(place, now)) {
@@ -140,7 +140,7 @@ final class ExternalState {
         return use != null
                 && place < members.places().size()
                 && use.until > now
-                && use.generation.equals(members.at(place).generation());
+                && use.generation.equals(members.memberAt(place).generation());
     }
 
     /** @param own the place of this server */
@@ -149,12 +149,12 @@ final class ExternalState {
         return switch (change) {
             case Change.Enter(var place, var expected, var member) -> {
                 boolean may = place < members.places().size()
-                        && members.at(place).equals(expected)
+                        && members.memberAt(place).equals(expected)
                         && member.turn() > expected.turn()
                         && (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
                         && (member.generation().equals(expected.generation()) || !isInUse(place, now));
                 if (may) {
-                    members = members.with(place, member);
+                    members = members.withMember(place, member);
                 }
                 yield may;
             }
@@ -173,7 +173,7 @@ final class ExternalState {
                 if (admitted) {
                     terms = new Terms(own, admit.longestLeaseMillis());
                     history = new History(node.run, replicationId());
-                    members = rules.inheritsRecords() ? members.merge(inherited).with(own, members.at(own)) : members;
+                    members = rules.inheritsRecords() ? members.merge(inherited).withMember(own, members.memberAt(own)) : members;
                 }
                 yield admitted;
             }

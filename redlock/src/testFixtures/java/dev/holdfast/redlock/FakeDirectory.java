@@ -10,7 +10,7 @@ import java.util.List;
 /** An in-memory directory for {@link SavedLeases}, with the real file format. */
 final class FakeDirectory {
 
-    static final byte[] CLOCKS = new byte[LeaseFile.CLOCKS_BYTES];
+    static final byte[] CLOCKS = new byte[LeaseFile.CLOCK_ID_BYTES];
 
     final List<String> problems = new ArrayList<>();
 
@@ -44,7 +44,7 @@ final class FakeDirectory {
         return LeaseFile.read(ByteBuffer.wrap(file), CLOCKS, problems::add);
     }
 
-    private final class Memory implements LeaseFile.Memory {
+    private final class Memory implements LeaseFile.Storage {
         private byte[] bytes = {};
 
         @Override

@@ -54,7 +54,7 @@ final class FakeExternalNodes {
 
     /** A process with this list of servers. Its first requests leave with the next {@link #pass}. */
     Client client(String name, NodeState... list) {
-        return client(name, Membership.ONE_CLUSTER, list);
+        return client(name, Membership.SINGLE_CLUSTER, list);
     }
 
     /** A process of the first of these clusters. */

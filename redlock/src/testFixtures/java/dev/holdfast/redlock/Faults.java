@@ -214,7 +214,7 @@ final class Faults {
     }
 
     private static boolean hasMissed(Voter voter, Voter admitted) {
-        return voter.members().at(admitted.place()).turn() < admitted.member().turn();
+        return voter.members().memberAt(admitted.place()).turn() < admitted.member().turn();
     }
 
     private void restart(SimNode node) {

@@ -80,19 +80,19 @@ record Mutant(
     private static void holder(List<Mutant> all) {
         all.add(ofClient("an acknowledgement counts from when its request was sent", s -> new SimRules(s) {
             @Override
-            Tick countsFrom(Tick sent, Tick received) {
+            Tick acknowledgementValidFrom(Tick sent, Tick received) {
                 return received;
             }
         }));
         all.add(ofClient("validity allows for the drift of two clocks", s -> new SimRules(s) {
             @Override
-            long validity(LeaseTiming timing) {
+            long acknowledgementValidityNanos(LeaseTiming timing) {
                 return timing.lease();
             }
         }));
         all.add(ofClient("the holder uses its fastest clock", s -> new SimRules(s) {
             @Override
-            long heldFor(Tick from, Tick now) {
+            long holderElapsedNanos(Tick from, Tick now) {
                 return now.leastSince(from);
             }
         }));
@@ -113,19 +113,19 @@ record Mutant(
     private static void promises(List<Mutant> all) {
         all.add(ofClient("a hand-over waits for the last promise", s -> new SimRules(s) {
             @Override
-            long promiseLeft(Tick promisedUntil, Tick now) {
+            long remainingGrantNanos(Tick promisedUntil, Tick now) {
                 return 0;
             }
         }));
         all.add(ofClient("a promise runs out by the slowest clock", s -> new SimRules(s) {
             @Override
-            long promiseLeft(Tick promisedUntil, Tick now) {
+            long remainingGrantNanos(Tick promisedUntil, Tick now) {
                 return -now.mostSince(promisedUntil);
             }
         }));
         all.add(ofClient("no promise is extended after a hand-over has begun", s -> new SimRules(s) {
             @Override
-            boolean mayPromiseMore(boolean promising) {
+            boolean mayExtendGrantedValidity(boolean promising) {
                 return true;
             }
         }));
@@ -134,19 +134,19 @@ record Mutant(
     private static void restarts(List<Mutant> all) {
         all.add(ofClient("an announced expiry outlasts a restart", s -> new SimRules(s) {
             @Override
-            Acknowledgement savedUntil(Acknowledgement real, Tick expiry) {
+            Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
                 return real;
             }
         }));
         all.add(ofClient("an announced expiry comes after the last promise", s -> new SimRules(s) {
             @Override
-            Tick expiresAfter(Tick processEnd, Promises promises) {
+            Tick earliestAnnouncedExpiry(Tick processEnd, GrantedValidity grantedValidity) {
                 return processEnd;
             }
         }));
         all.add(ofClient("no acknowledgement counts after an announced expiry", s -> new SimRules(s) {
             @Override
-            long untilExpiry(Tick expiry, Tick now) {
+            long nanosUntilAnnouncedExpiry(Tick expiry, Tick now) {
                 return Long.MAX_VALUE;
             }
         }));
@@ -158,43 +158,43 @@ record Mutant(
         }));
         all.add(ofClient("a lease is resumed only on its own nodes", s -> new SimRules(s) {
             @Override
-            boolean isForTheseNodes(String saved, String nodes) {
+            boolean isSavedForSameNodes(String saved, String nodes) {
                 return true;
             }
         }));
         all.add(ofClient("a saved acknowledgement keeps its age", s -> new SimRules(s) {
             @Override
-            Acknowledgement acknowledgedBefore(Acknowledgement saved, Tick now) {
-                return new Acknowledgement(now, saved.validity(), saved.voter());
+            Acknowledgement restoreAcknowledgement(Acknowledgement saved, Tick now) {
+                return new Acknowledgement(now, saved.validityNanos(), saved.voter());
             }
         }));
         all.add(ofClient("a resumed lease keeps its promises", s -> new SimRules(s) {
             @Override
-            Promises promisedBefore(Promises saved, Tick now) {
-                return new Promises(now, saved.open());
+            GrantedValidity restoreGrantedValidity(GrantedValidity saved, Tick now) {
+                return new GrantedValidity(now, saved.isExtendable());
             }
         }));
         all.add(ofClient("a hand-over goes on after a restart", s -> new SimRules(s) {
             @Override
-            Promises promisedBefore(Promises saved, Tick now) {
-                return new Promises(saved.until(), true);
+            GrantedValidity restoreGrantedValidity(GrantedValidity saved, Tick now) {
+                return new GrantedValidity(saved.validUntil(), true);
             }
         }));
         all.add(ofClient("operations of a dead process are outdated", s -> new SimRules(s) {
             @Override
-            long operationAfter(long saved) {
+            long sequenceNumberAfterResume(long saved) {
                 return saved;
             }
         }));
         all.add(ofClient("a lease that has ended is erased", s -> new SimRules(s) {
             @Override
-            boolean erasesAtTheEnd() {
+            boolean erasesSavedLeaseOnEnd() {
                 return false;
             }
         }));
         all.add(ofClient("the next process finishes a release that keeps the lock", s -> new SimRules(s) {
             @Override
-            long keptAfterRestart(Tick keptUntil, Tick now) {
+            long remainingKeepForNanos(Tick keptUntil, Tick now) {
                 return 0;
             }
         }));
@@ -217,18 +217,18 @@ record Mutant(
             @Override
             Observation observe(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
                 boolean same = earlier != null && earlier.record().attempt().equals(record.attempt());
-                return new Observation(record, same && earlier != null ? earlier.since() : receivedAt);
+                return new Observation(record, same && earlier != null ? earlier.unchangedSince() : receivedAt);
             }
         }));
         all.add(ofClient("a contender uses its slowest clock", s -> new SimRules(s) {
             @Override
-            long watchedFor(Tick since, Tick now) {
+            long contenderElapsedNanos(Tick since, Tick now) {
                 return now.mostSince(since);
             }
         }));
         all.add(ofClient("hints are not below the wall clock", s -> new SimRules(s) {
             @Override
-            long hint(long largestSeen, long wallMicros) {
+            long proposedToken(long largestSeen, long wallMicros) {
                 return 1;
             }
         }));
@@ -255,13 +255,13 @@ record Mutant(
         }));
         all.add(ofClient("a quarantine outlasts every lease", s -> new SimRules(s) {
             @Override
-            boolean quarantineOver(Tick watchedSince, Tick now, long longestLease, double drift) {
+            boolean isQuarantineOver(Tick watchedSince, Tick now, long longestLease, double drift) {
                 return true;
             }
         }));
         all.add(ofClient("a quarantine allows for drift", s -> new SimRules(s) {
             @Override
-            boolean quarantineOver(Tick watchedSince, Tick now, long longestLease, double drift) {
+            boolean isQuarantineOver(Tick watchedSince, Tick now, long longestLease, double drift) {
                 return now.mostSince(watchedSince) >= longestLease;
             }
         }));
@@ -269,7 +269,7 @@ record Mutant(
                 "a watch is valid for one loss of memory",
                 s -> new SimRules(s) {
                     @Override
-                    boolean isSameLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
+                    boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
                         return watchedRun.equals(now.run());
                     }
                 },
@@ -332,7 +332,7 @@ record Mutant(
         }));
         all.add(ofClient("numbers start above the floor", s -> new SimRules(s) {
             @Override
-            long floor(long largestRead, long ownMax, long wallMicros) {
+            long tokenFloor(long largestRead, long ownMax, long wallMicros) {
                 return 0;
             }
         }));
@@ -344,7 +344,7 @@ record Mutant(
         }));
         all.add(ofClient("the floor is not below the wall clock", s -> new SimRules(s) {
             @Override
-            long floor(long largestRead, long ownMax, long wallMicros) {
+            long tokenFloor(long largestRead, long ownMax, long wallMicros) {
                 return Math.max(largestRead, ownMax);
             }
         }));

@@ -14,7 +14,7 @@ final class QuarantineMutants {
         return List.of(
                 ofClient("a node in quarantine creates no vote", s -> new SimRules(s) {
                     @Override
-                    boolean mayExtend(long remainingOnNode) {
+                    boolean mayExtendVote(long remainingOnNode) {
                         return true;
                     }
                 }),

@@ -21,7 +21,7 @@ public record ReleasedLeases(String version) {
         Path folder = Path.of("..", "compatibility", version, "saved-leases");
         Path shared = folder.resolve("shared-memory.gz");
         byte[] file = Files.exists(shared) ? contentOf(shared) : Files.readAllBytes(folder.resolve("leases"));
-        byte[] clocks = Arrays.copyOfRange(file, CLOCKS_AT, CLOCKS_AT + LeaseFile.CLOCKS_BYTES);
+        byte[] clocks = Arrays.copyOfRange(file, CLOCKS_AT, CLOCKS_AT + LeaseFile.CLOCK_ID_BYTES);
         return LeaseFile.read(ByteBuffer.wrap(file), clocks, problem -> {
             throw new AssertionError(problem);
         });
@@ -35,7 +35,7 @@ public record ReleasedLeases(String version) {
             file.putLong((Long) Files.getAttribute(copy, "unix:ino")).putLong(Long.MAX_VALUE);
             Files.write(copy, file.array());
             List<ByteBuffer> content = new ArrayList<>();
-            new SharedFile(copy, file.capacity(), Clock.systemUTC(), content::add, problem -> {
+            new ShmFile(copy, file.capacity(), Clock.systemUTC(), content::add, problem -> {
                         throw new AssertionError(problem);
                     })
                     .close();
@@ -47,14 +47,14 @@ public record ReleasedLeases(String version) {
 
     List<SavedLease> leases() throws IOException {
         return records().stream()
-                .map(bytes -> SavedLease.of(bytes).orElseThrow())
+                .map(bytes -> SavedLease.fromBytes(bytes).orElseThrow())
                 .toList();
     }
 
     /** Returns the note that was saved with the lease of this lock. */
     public String note(String lock) throws IOException {
         return leases().stream()
-                .filter(lease -> lease.lock().equals(lock))
+                .filter(lease -> lease.lockName().equals(lock))
                 .findFirst()
                 .orElseThrow()
                 .note();

@@ -190,7 +190,7 @@ final class Settings {
     }
 
     String entryName(int index) {
-        return holders > 1 ? lockNames[0].nameOf(index) : lockNames[index].name();
+        return holders > 1 ? lockNames[0].slotName(index) : lockNames[index].name();
     }
 
     static int entry(String name) {

@@ -108,7 +108,7 @@ final class SimContender extends SimApp {
     private void contend() {
         lock = simulation.operator.configure(lock);
         Duration patience = patience();
-        Try next = new Try(Patience.of(patience) instanceof Patience.WhileVanished);
+        Try next = new Try(WaitMode.of(patience) instanceof WaitMode.WhileVanished);
         current = next;
         Contender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;

@@ -93,8 +93,8 @@ final class SimHost {
                 RedlockObserver.NONE,
                 simulation.clientRules,
                 simulation.clusters.clusters(this));
-        SharedRounds rounds = engine.contenders().engine.rounds;
-        rounds.onJoined(period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
+        RequestBatcher rounds = engine.contenderContext().engine.batcher;
+        rounds.onBatchJoined(period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
         if (simulation.settings.resumes) {
             engine.keepIn(directory.open(), "set");
         }
@@ -300,7 +300,7 @@ final class SimHost {
 
     /** Whether the attempt belongs to the current process. */
     boolean isRunning(String attempt) {
-        String own = engine().contenders().claims.newAttemptId();
+        String own = engine().contenderContext().claimRegistry.newAttemptId();
         return alive
                 && (attempt.startsWith(own.substring(0, own.indexOf('.') + 1))
                         || simulation.checker.isResumedBy(this, attempt));

@@ -65,7 +65,7 @@ final class SimLeader extends SimApp {
 
     @Override
     void start() {
-        Environment process = host.engine().contenders().engine.environment;
+        Environment process = host.engine().contenderContext().engine.environment;
         driver = new VirtualElection(host.engine(), lock, process, simulation.settings.election.orElseThrow());
         election().addListener(this::onEvent);
         run(() -> {

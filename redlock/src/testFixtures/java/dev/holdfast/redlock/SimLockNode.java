@@ -257,7 +257,7 @@ final class SimLockNode implements LockNode {
         if (reply instanceof Reply.Granted granted && call.request instanceof Request.Acquire acquire) {
             // In a separate task, because the engine may process the reply later.
             host.engine()
-                    .contenders()
+                    .contenderContext()
                     .engine
                     .run(() -> host.app(acquire.lock())
                             .granted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));

@@ -144,7 +144,7 @@ final class TargetedSchedules {
         acquire(1, X, 5);
         lose(0);
         now += 2 * LEASE;
-        admit(0, rules.floor(largest(1, 2), 0, 0));
+        admit(0, rules.tokenFloor(largest(1, 2), 0, 0));
         release(1, X);
         return tokenOfY(0, 2, 1);
     }
@@ -155,7 +155,7 @@ final class TargetedSchedules {
         lose(0);
         now += 2 * LEASE;
         if (rules.floorReadsNeeded(3) <= 1) { // Node 1 does not answer now.
-            admit(0, rules.floor(largest(2), 0, 0));
+            admit(0, rules.tokenFloor(largest(2), 0, 0));
         }
         release(1, X);
         return tokenOfY(0, 2, 1);
@@ -168,7 +168,7 @@ final class TargetedSchedules {
         now += LEASE / 4;
         acquire(1, X, 5);
         now += 2 * LEASE;
-        admit(0, rules.floor(rules.mayReadFloor(false) ? early : largest(1, 2), 0, 0));
+        admit(0, rules.tokenFloor(rules.mayReadFloor(false) ? early : largest(1, 2), 0, 0));
         release(1, X);
         return tokenOfY(0, 2, 1);
     }
@@ -184,9 +184,9 @@ final class TargetedSchedules {
         }
         now += 2 * LEASE;
         for (int slot = 0; slot < 3; slot++) {
-            admit(slot, rules.floor(0, 0, wallOfAdmitter));
+            admit(slot, rules.tokenFloor(0, 0, wallOfAdmitter));
         }
-        return tokenOfY(0, 1, rules.hint(0, wallOfContender));
+        return tokenOfY(0, 1, rules.proposedToken(0, wallOfContender));
     }
 
     private @Nullable String onlyTheRenewedNodeRemembers() {
@@ -197,8 +197,8 @@ final class TargetedSchedules {
         lose(0);
         lose(1);
         now += 2 * LEASE;
-        admit(0, rules.floor(largest(2), 0, 0));
-        admit(1, rules.floor(largest(0, 2), 0, 0));
+        admit(0, rules.tokenFloor(largest(2), 0, 0));
+        admit(1, rules.tokenFloor(largest(0, 2), 0, 0));
         return tokenOfY(0, 1, 1);
     }
 
@@ -278,7 +278,7 @@ final class TargetedSchedules {
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
         if (ask(0, new Request.Status("n")) instanceof Reply.Forgotten loss && rules.mayReadmit(remembered, loss)) {
-            ask(0, new Request.Readmit(remembered.generation(), remembered.max()));
+            ask(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
         }
         return acquire(0, Y, 6) > 0 ? I7.brokenBy("a live lease was forgotten") : null;
     }

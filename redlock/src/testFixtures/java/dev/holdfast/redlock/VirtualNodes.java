@@ -88,7 +88,7 @@ public final class VirtualNodes {
 
     /** A client that has started. */
     public Redlock client(String name, Duration longestLease, VirtualProcess process) {
-        return engine(name, longestLease, process, SafetyRules.ALL).start();
+        return engine(name, longestLease, process, SafetyRules.DEFAULT).start();
     }
 
     /** A client that has started, and reports to the observer. */
@@ -98,7 +98,7 @@ public final class VirtualNodes {
 
     /** Starts an operator that ends each quarantine after this bound, also by the clock. */
     public Redlock operator(Duration longestLease, Duration bound) {
-        return operator(longestLease, bound, new VirtualProcess(this), SafetyRules.ALL);
+        return operator(longestLease, bound, new VirtualProcess(this), SafetyRules.DEFAULT);
     }
 
     Redlock operator(Duration longestLease, Duration bound, VirtualProcess process, SafetyRules rules) {
@@ -119,7 +119,7 @@ public final class VirtualNodes {
 
     Redlock engine(String name, Duration longestLease, VirtualProcess process, SafetyRules rules) {
         return new Redlock(
-                links(process), name, longestLease, process, RedlockObserver.NONE, rules, Membership.ONE_CLUSTER);
+                links(process), name, longestLease, process, RedlockObserver.NONE, rules, Membership.SINGLE_CLUSTER);
     }
 
     private List<LockNode> links(VirtualProcess process) {

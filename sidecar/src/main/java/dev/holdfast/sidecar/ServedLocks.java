@@ -87,7 +87,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSet, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
-                    Roster roster = Objects.requireNonNull(engines.get(uid)).unreachable();
+                    Roster roster = Objects.requireNonNull(engines.get(uid)).unreachableMarksRoster();
                     new UnreachableWatch(roster, pod::reportAgain, environment, locks).start();
                 });
     }

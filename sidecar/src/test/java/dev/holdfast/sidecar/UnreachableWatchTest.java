@@ -99,7 +99,7 @@ class UnreachableWatchTest {
 
     private SimulatedPod start(String name, Sidecar sidecar, Application application) {
         SimulatedPod pod = new SimulatedPod(nodes, name, LOCK, sidecar);
-        new UnreachableWatch(pod.engine.unreachable(), () -> response, pod.process, Map.of(LOCK.name(), pod.priority))
+        new UnreachableWatch(pod.engine.unreachableMarksRoster(), () -> response, pod.process, Map.of(LOCK.name(), pod.priority))
                 .start();
         pod.run(application);
         nodes.pass(Duration.ofSeconds(15));
@@ -107,6 +107,6 @@ class UnreachableWatchTest {
     }
 
     private static void mark(SimulatedPod pod, Duration stays) {
-        pod.engine.unreachable().enlist(LOCK.name(), stays, _ -> {});
+        pod.engine.unreachableMarksRoster().enlist(LOCK.name(), stays, _ -> {});
     }
 }

@@ -524,14 +524,14 @@ public final class Election implements AutoCloseable {
 
     /**
      * Finds a waiter whose application is requesting the lock. Empty unless this process leads. See
-     * {@link Redlock#askingWaiter}.
+     * {@link Redlock#findRequestingWaiter}.
      *
      * @hidden
      */
     public CompletableFuture<Optional<String>> askingWaiter() {
         Term term = state.phase().term();
         return term != null
-                ? redlock.askingWaiter(state.lock(), term.lease.slot())
+                ? redlock.findRequestingWaiter(state.lock(), term.lease.slot())
                 : CompletableFuture.completedFuture(Optional.empty());
     }
 

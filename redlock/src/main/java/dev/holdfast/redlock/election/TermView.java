@@ -39,7 +39,7 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public boolean hasPromised() {
-        return term.lease.hasPromised();
+        return term.lease.hasGrantedValidity();
     }
 
     @Override

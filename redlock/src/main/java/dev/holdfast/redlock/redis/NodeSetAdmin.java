@@ -151,7 +151,7 @@ public final class NodeSetAdmin {
                     State state = probe.sight.status() instanceof Reply.Unreachable
                             ? State.UNREACHABLE
                             : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
-                    return finding(set, node, state, new Failure(objection, probe.cause.or(() -> sights.cause(node))));
+                    return finding(set, node, state, new Failure(objection, probe.cause.or(() -> sights.failureCause(node))));
                 })
                 .toList();
     }

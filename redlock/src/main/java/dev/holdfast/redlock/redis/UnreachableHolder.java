@@ -9,7 +9,7 @@ import redis.clients.jedis.Protocol.Command;
 
 /**
  * Notifies a pod through Redis that Kubernetes cannot reach it, by writing the roster that it reads with
- * {@link Redlock#unreachable}. No lease depends on that roster.
+ * {@link Redlock#unreachableMarksRoster}. No lease depends on that roster.
  *
  * @hidden
  */
@@ -25,7 +25,7 @@ public final class UnreachableHolder {
      * @param stays the TTL of the mark; zero removes it
      */
     public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration stays) {
-        String roster = Roster.nameOfUnreachable(holder);
+        String roster = Roster.unreachableMarksRosterName(holder);
         NodeCalls.onEach(
                 set,
                 resolver,

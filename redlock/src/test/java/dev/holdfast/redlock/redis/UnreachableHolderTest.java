@@ -21,7 +21,7 @@ class UnreachableHolderTest {
                 Redlock marked = cluster.client("pod-0");
                 Redlock other = cluster.client("pod-1")) {
             AtomicInteger calls = new AtomicInteger();
-            marked.unreachable().watch(calls::incrementAndGet);
+            marked.unreachableMarksRoster().watch(calls::incrementAndGet);
             await("each node has confirmed the subscription").until(() -> calls.get() == 3);
 
             UnreachableHolder.mark(cluster.set(), Optional.empty(), "web", "pod-0", MINUTE);
@@ -46,7 +46,7 @@ class UnreachableHolderTest {
 
     private static Optional<Map<String, Long>> read(Redlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
-        engine.unreachable().enlist("", Duration.ZERO, read::complete);
+        engine.unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
         return read.join();
     }
 }

@@ -9,28 +9,28 @@ import org.jspecify.annotations.Nullable;
  * The time at which this process expects to be killed, and the leases to notify when it is set. See
  * {@link Redlock#expireAfter}. Only engine tasks use it.
  */
-final class ProcessEnd {
+final class ProcessExitDeadline {
     /** One listener for each active lease. */
-    private final Set<Runnable> observers = new LinkedHashSet<>();
+    private final Set<Runnable> listeners = new LinkedHashSet<>();
 
-    private @Nullable Tick moment;
+    private @Nullable Tick exitTime;
 
     void announce(Tick at) {
-        moment = moment == null || at.mostSince(moment) < 0 ? at : moment;
-        List.copyOf(observers).forEach(Runnable::run);
+        exitTime = exitTime == null || at.mostSince(exitTime) < 0 ? at : exitTime;
+        List.copyOf(listeners).forEach(Runnable::run);
     }
 
     /** The earliest announced exit time; null if none has been announced. */
     @Nullable
-    Tick moment() {
-        return moment;
+    Tick exitTime() {
+        return exitTime;
     }
 
-    void observe(Runnable observer) {
-        observers.add(observer);
+    void addListener(Runnable observer) {
+        listeners.add(observer);
     }
 
-    void forget(Runnable observer) {
-        observers.remove(observer);
+    void removeListener(Runnable observer) {
+        listeners.remove(observer);
     }
 }

@@ -8,20 +8,20 @@ import java.util.Set;
  * The retry callbacks of the leases whose renewal some Redis node has missed. They run as soon as a node comes back in
  * quarantine, because an empty node extends only a vote that is still valid. Only engine tasks use it.
  */
-final class Retries {
-    private final Set<Runnable> waiting = new LinkedHashSet<>();
+final class RenewalRetries {
+    private final Set<Runnable> pendingRetries = new LinkedHashSet<>();
 
     void add(Runnable retry) {
-        waiting.add(retry);
+        pendingRetries.add(retry);
     }
 
     void remove(Runnable retry) {
-        waiting.remove(retry);
+        pendingRetries.remove(retry);
     }
 
     void runAll() {
-        List<Runnable> due = List.copyOf(waiting);
-        waiting.clear();
+        List<Runnable> due = List.copyOf(pendingRetries);
+        pendingRetries.clear();
         due.forEach(Runnable::run);
     }
 }

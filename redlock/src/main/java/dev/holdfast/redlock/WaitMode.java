@@ -6,7 +6,7 @@ import java.time.Duration;
  * The wait mode that a caller has requested: how long a contender waits for a lock that it cannot acquire at once. The
  * public API encodes the mode as a {@link Duration}, with three sentinel values.
  */
-sealed interface Patience {
+sealed interface WaitMode {
 
     /** The sentinel duration that selects {@link Forever}. */
     Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
@@ -18,36 +18,36 @@ sealed interface Patience {
     Duration WHILE_OVERDUE = FOREVER.minusNanos(2);
 
     /** The contender makes one attempt, and does not wait. */
-    record Once() implements Patience {}
+    record NoWait() implements WaitMode {}
 
     /** The contender waits for at most this many nanoseconds. */
-    record For(long nanos) implements Patience {}
+    record Timed(long nanos) implements WaitMode {}
 
     /** The contender waits until it acquires the lock or withdraws. */
-    record Forever() implements Patience {}
+    record Forever() implements WaitMode {}
 
     /**
      * A try-lock: the contender waits only while the holder seems to have crashed, which it shows by not renewing.
      *
      * @param onlyIfOverdue whether the contender gives up at once if the holder's lease is unexpired by the wall clock
      */
-    record WhileVanished(boolean onlyIfOverdue) implements Patience {}
+    record WhileVanished(boolean onlyIfOverdue) implements WaitMode {}
 
-    static Patience of(Duration wait) {
+    static WaitMode of(Duration wait) {
         if (wait.compareTo(FOREVER) >= 0) {
             return new Forever();
         }
         if (wait.equals(WHILE_VANISHED) || wait.equals(WHILE_OVERDUE)) {
             return new WhileVanished(wait.equals(WHILE_OVERDUE));
         }
-        return wait.isPositive() ? new For(wait.toNanos()) : new Once();
+        return wait.isPositive() ? new Timed(wait.toNanos()) : new NoWait();
     }
 
     /** The timeout in nanoseconds; {@code Long.MAX_VALUE} if there is none, or if it depends on the first attempt. */
-    default long longest() {
+    default long timeoutNanos() {
         return switch (this) {
-            case Once() -> 0;
-            case For(var nanos) -> nanos;
+            case NoWait() -> 0;
+            case Timed(var nanos) -> nanos;
             case Forever _, WhileVanished _ -> Long.MAX_VALUE;
         };
     }

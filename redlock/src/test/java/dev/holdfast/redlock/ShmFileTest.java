@@ -27,24 +27,24 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Records in a real file that another program changes. */
 @EnabledOnOs(OS.LINUX)
-class SharedFileTest {
+class ShmFileTest {
 
     private static final int SIZE = 16 << 10;
 
     private final Path path;
     private final List<String> problems = new ArrayList<>();
     private final List<String> earlier = new ArrayList<>();
-    private SharedFile shared;
+    private ShmFile shared;
     private LeaseFile file;
 
-    SharedFileTest(@TempDir Path directory) throws IOException {
+    ShmFileTest(@TempDir Path directory) throws IOException {
         path = directory.resolve("leases");
         open();
     }
 
     private void open() throws IOException {
         earlier.clear();
-        shared = new SharedFile(
+        shared = new ShmFile(
                 path,
                 SIZE,
                 Clock.systemUTC(),
@@ -66,16 +66,16 @@ class SharedFileTest {
         shared.close();
     }
 
-    private LeaseFile.Place write(String record) {
-        LeaseFile.Place place = file.newPlace();
-        place.write(record.getBytes(ISO_8859_1));
-        return place;
+    private LeaseFile.FileEntry write(String record) {
+        LeaseFile.FileEntry fileEntry = file.newFileEntry();
+        fileEntry.write(record.getBytes(ISO_8859_1));
+        return fileEntry;
     }
 
     /** The old copy has a lease that was released since. */
     private void damage(FileDamage damage) throws IOException {
         write("held");
-        LeaseFile.Place released = write("released".repeat(40));
+        LeaseFile.FileEntry released = write("released".repeat(40));
         byte[] copy = Files.readAllBytes(path);
         released.erase();
         damage.inflict(path, copy);
@@ -177,8 +177,8 @@ class SharedFileTest {
         Random random = new Random(seed);
         int ignored = 0;
         for (int round = 0; round < 20; round++) {
-            List<LeaseFile.Place> places =
-                    IntStream.range(0, 8).mapToObj(_ -> file.newPlace()).toList();
+            List<LeaseFile.FileEntry> places =
+                    IntStream.range(0, 8).mapToObj(_ -> file.newFileEntry()).toList();
             Map<Integer, String> present = new HashMap<>();
             change(places, present, random);
             byte[] copy = Files.readAllBytes(path);
@@ -205,7 +205,7 @@ class SharedFileTest {
     }
 
     /** Ends with a write, so that there is a record. */
-    private static void change(List<LeaseFile.Place> places, Map<Integer, String> present, Random random) {
+    private static void change(List<LeaseFile.FileEntry> places, Map<Integer, String> present, Random random) {
         for (int left = random.nextInt(10); left >= 0; left--) {
             int place = random.nextInt(places.size());
             if (left > 0 && random.nextInt(3) == 0) {

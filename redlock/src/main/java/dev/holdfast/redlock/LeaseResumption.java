@@ -2,7 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Contender.Listener;
 import dev.holdfast.redlock.Lease.Departure;
-import dev.holdfast.redlock.SavedLeases.Leftover;
+import dev.holdfast.redlock.SavedLeases.LoadedLease;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -15,42 +15,42 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>This is safe only if the saved state never lags behind what others have seen, which {@link LeaseState} ensures.
  */
-final class Resumption {
+final class LeaseResumption {
 
-    private final Contenders contenders;
+    private final ContenderContext contenderContext;
     private final Engine engine;
     private final Lock lock;
     private final int slot;
     private final Listener listener;
-    private final Serial notices;
+    private final Serial listenerEvents;
     private final Executor callbacks;
-    private final Runnable end = this::end;
+    private final Runnable onEngineClosed = this::onEngineClosed;
 
     // Only engine tasks use the fields below.
     private boolean hasResult;
     private @Nullable Lease lease;
 
-    Resumption(Contenders contenders, Lock lock, int slot, Listener listener, Executor callbacks) {
-        this.contenders = contenders;
-        this.engine = contenders.engine;
+    LeaseResumption(ContenderContext contenderContext, Lock lock, int slot, Listener listener, Executor callbacks) {
+        this.contenderContext = contenderContext;
+        this.engine = contenderContext.engine;
         this.lock = lock;
         this.slot = slot;
         this.listener = listener;
-        this.notices = new Serial(engine.environment, Long.MAX_VALUE);
+        this.listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
         this.callbacks = callbacks;
     }
 
     void start() {
         engine.run(() -> {
             if (!hasResult) {
-                lease = contenders
-                        .claims
-                        .engineLeases()
-                        .filter(_ -> contenders.claims.mayAcquire())
+                lease = contenderContext
+                        .claimRegistry
+                        .leaseStore()
+                        .filter(_ -> contenderContext.claimRegistry.mayAcquire())
                         .flatMap(leases -> leases.take(lock.name(), slot))
                         .flatMap(this::resume)
                         .orElse(null);
-                finish();
+                reportResult();
             }
         });
     }
@@ -61,7 +61,7 @@ final class Resumption {
             if (lease != null) {
                 lease.release();
             } else if (!hasResult) {
-                finish();
+                reportResult();
             }
         });
     }
@@ -72,71 +72,71 @@ final class Resumption {
      * Restores a saved lease. Returns empty if it has expired, or if this process has closed its lease file because it
      * is about to exit.
      */
-    private Optional<Lease> resume(Leftover leftover) {
-        SavedLease saved = leftover.lease();
-        Claim claim = new Claim(engine, contenders.claims, lock, saved);
+    private Optional<Lease> resume(LoadedLease loadedLease) {
+        SavedLease saved = loadedLease.lease();
+        Claim claim = new Claim(engine, contenderContext.claimRegistry, lock, saved);
         LeaseState state = new LeaseState(engine, claim, saved.token());
         Tick now = engine.now();
-        if (!saved.isBefore(now) || LeaseRenewal.hasLapsed(engine, state, now)) {
-            leftover.place().erase();
+        if (!saved.hasNoFutureTimestamps(now) || LeaseRenewer.hasExpired(engine, state, now)) {
+            loadedLease.fileEntry().erase();
             return Optional.empty();
         }
-        state.restore(leftover, now);
-        Lease resumed = new Lease(engine, contenders.observer, state, new RecordWatch(engine.rules, engine.nodes()));
+        state.restore(loadedLease, now);
+        Lease resumed = new Lease(engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
         resumed.save(saved.note()); // Saves the new sequence number, in case this process dies too.
-        if (state.isLeftBehind()) {
+        if (state.isLeftToNextProcess()) {
             return Optional.empty();
         }
-        contenders.claims.adopt(claim.id);
+        contenderContext.claimRegistry.adopt(claim.attemptId);
         return Optional.of(resumed);
     }
 
-    private void finish() {
+    private void reportResult() {
         hasResult = true;
         Lease resumed = lease;
         Acquisition result = resumed == null ? new Acquisition.Cancelled() : new Acquisition.Acquired(resumed);
         callListener(() -> listener.onResult(result));
         if (resumed != null) {
-            contenders.register(end);
-            resumed.keepAgain(this::onLease);
+            contenderContext.addCloseHandler(onEngineClosed);
+            resumed.startRenewingResumed(this::onLease);
         }
     }
 
     private void onLease(LeaseEvent event) {
         callListener(() -> listener.onLease(event));
         if (event instanceof LeaseEvent.Ended) {
-            contenders.unregister(end);
+            contenderContext.removeCloseHandler(onEngineClosed);
         }
     }
 
-    private void end() {
+    private void onEngineClosed() {
         if (lease != null) {
-            lease.lose();
+            lease.endAsLost();
         }
     }
 
     private void callListener(Runnable notice) {
-        notices.add(notice);
-        engine.outside(() -> callbacks.execute(notices::drain));
+        listenerEvents.add(notice);
+        engine.runAfterTask(() -> callbacks.execute(listenerEvents::drain));
     }
 
     /**
      * Repeats a {@link Lease#releaseAndKeep} that an earlier process may not have finished. It has no effect on a node
      * that has already executed it, or that has another holder.
      */
-    static void finishRelease(Engine engine, Claims claims, Leftover leftover) {
-        SavedLease saved = leftover.lease();
+    static void finishRelease(Engine engine, ClaimRegistry claimRegistry, LoadedLease loadedLease) {
+        SavedLease saved = loadedLease.lease();
         Lock lock = new Lock(
-                saved.lock(), Duration.ofNanos(saved.lease()), Duration.ZERO, Optional.empty(), saved.permanent());
-        Claim claim = new Claim(engine, claims, lock, saved);
-        claims.adopt(claim.id);
-        long left = engine.rules.keptAfterRestart(saved.keptUntil().orElseThrow(), engine.now());
-        claim.keepAfterwards(Math.max(0, Math.ceilDiv(left, 1_000_000)));
+                saved.lockName(), Duration.ofNanos(saved.requestedLeaseNanos()), Duration.ZERO, Optional.empty(), saved.permanent());
+        Claim claim = new Claim(engine, claimRegistry, lock, saved);
+        claimRegistry.adopt(claim.attemptId);
+        long left = engine.rules.remainingKeepForNanos(saved.keptUntil().orElseThrow(), engine.now());
+        claim.setKeepFor(Math.max(0, Math.ceilDiv(left, 1_000_000)));
         claim.release(
                 engine.allNodes(),
                 saved.token(),
                 Departure.IN_ORDER,
                 "",
-                isConfirmed -> claim.afterRelease(isConfirmed, leftover.place()::erase));
+                isConfirmed -> claim.runWhenReleaseSettled(isConfirmed, loadedLease.fileEntry()::erase));
     }
 }

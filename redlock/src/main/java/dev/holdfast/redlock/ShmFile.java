@@ -34,20 +34,20 @@ import java.util.function.Consumer;
  * <p>The content is kept on the heap, and each change is written through. With a memory-mapped file, a truncation would
  * raise SIGBUS. The class uses {@link RandomAccessFile}, because an interrupt of the calling thread closes a channel.
  */
-final class SharedFile implements LeaseFile.Memory, Closeable {
+final class ShmFile implements LeaseFile.Storage, Closeable {
 
-    private static final int BLOCK = 128;
+    private static final int BLOCK_BYTES = 128;
 
     /**
      * How long a write is expected to take. The header accepts a ctime up to this much later, so a longer allowance
      * would let an old copy be written back unnoticed.
      */
-    private static final long WRITE_TIME = 1000;
+    private static final long WRITE_ALLOWANCE_MICROS = 1000;
 
     private final Path path;
     private final int size;
     private final Clock wallClock;
-    private final Consumer<String> problems;
+    private final Consumer<String> warningLog;
     private final ByteBuffer header = ByteBuffer.allocate(40);
 
     private RandomAccessFile file;
@@ -60,7 +60,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
      */
     private long[] blockHashes = {};
 
-    private long hash;
+    private long contentHash;
 
     /**
      * Locks and empties the file of an earlier process, or creates a new file. An intact file is reused, because the
@@ -68,42 +68,42 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
      *
      * @param size in bytes
      * @param wallClock the clock from which the kernel takes file timestamps
-     * @param earlier receives the earlier process's last content, if the file is intact
-     * @param problems receives the reason why an earlier file is ignored, and reports of failed writes
+     * @param onEarlierContent receives the earlier process's last content, if the file is intact
+     * @param warningLog receives the reason why an earlier file is ignored, and reports of failed writes
      */
-    SharedFile(Path path, int size, Clock wallClock, Consumer<ByteBuffer> earlier, Consumer<String> problems)
+    ShmFile(Path path, int size, Clock wallClock, Consumer<ByteBuffer> onEarlierContent, Consumer<String> warningLog)
             throws IOException {
         this.path = path;
-        this.size = size / BLOCK * BLOCK;
+        this.size = size / BLOCK_BYTES * BLOCK_BYTES;
         this.wallClock = wallClock;
-        this.problems = problems;
+        this.warningLog = warningLog;
         if (Files.isRegularFile(path, NOFOLLOW_LINKS)) {
-            file = lock();
-            Optional<ByteBuffer> read = read();
+            file = openAndLock();
+            Optional<ByteBuffer> read = readIfIntact();
             if (read.isPresent()) {
-                earlier.accept(read.get());
-                reserve();
+                onEarlierContent.accept(read.get());
+                preallocate();
                 return;
             }
-            problems.accept("the saved leases are ignored: another program has changed " + path);
+            warningLog.accept("the saved leases are ignored: another program has changed " + path);
             file.close();
         }
         file = create();
-        reserve();
+        preallocate();
     }
 
     private RandomAccessFile create() throws IOException {
-        createPrivately(path);
-        return lock();
+        createOwnerOnlyFile(path);
+        return openAndLock();
     }
 
     /** Replaces what is at the path by an empty file that only this user can read, because notes may contain secrets. */
-    static void createPrivately(Path path) throws IOException {
+    static void createOwnerOnlyFile(Path path) throws IOException {
         Files.deleteIfExists(path);
         Files.createFile(path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     }
 
-    private RandomAccessFile lock() throws IOException {
+    private RandomAccessFile openAndLock() throws IOException {
         RandomAccessFile opened = new RandomAccessFile(path.toFile(), "rw");
         try {
             if (opened.getChannel().tryLock() == null) { // The kernel releases the file lock when the process dies.
@@ -122,7 +122,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     }
 
     /** Preallocates the whole file and writes the current content, so that no later write needs more space. */
-    private void reserve() throws IOException {
+    private void preallocate() throws IOException {
         try {
             byte[] zeros = new byte[8 << 10];
             file.seek(0);
@@ -130,7 +130,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
                 file.write(zeros, 0, Math.min(zeros.length, size - at));
             }
             file.setLength(size);
-            write(0, content.capacity(), hash);
+            write(0, content.capacity(), contentHash);
         } catch (IOException e) {
             file.close();
             Files.deleteIfExists(path); // Free the space, which the other programs may need.
@@ -139,30 +139,30 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     }
 
     /** Reads the content. Returns empty unless the path still names this file, and no other program has changed it. */
-    private Optional<ByteBuffer> read() {
+    private Optional<ByteBuffer> readIfIntact() {
         try {
             file.seek(0);
             file.readFully(header.array());
             header.clear();
             boolean isSameFile = header.getLong() == inode && inodeAtPath() == inode;
-            long latestChange = header.getLong();
+            long maxCtimeMicros = header.getLong();
             boolean hasSameSize = header.getInt() == file.length();
             int length = header.getInt();
             long hashBefore = header.getLong();
             long hashAfter = header.getLong();
-            if (!isSameFile || !hasSameSize || length < 0 || length > LeaseFile.LARGEST) {
+            if (!isSameFile || !hasSameSize || length < 0 || length > LeaseFile.MAX_FILE_BYTES) {
                 return Optional.empty();
             }
             ByteBuffer read = ByteBuffer.allocate(length);
-            file.seek(BLOCK);
+            file.seek(BLOCK_BYTES);
             file.readFully(read.array());
             long sum = 0;
-            for (int block = 0; block < length / BLOCK; block++) {
-                sum += hash(read, block);
+            for (int block = 0; block < length / BLOCK_BYTES; block++) {
+                sum += hashBlock(read, block);
             }
             FileTime changed = (FileTime) Files.getAttribute(path, "unix:ctime", NOFOLLOW_LINKS);
             boolean isWhole = sum == hashBefore || sum == hashAfter;
-            return Optional.of(read).filter(_ -> isWhole && changed.to(TimeUnit.MICROSECONDS) <= latestChange);
+            return Optional.of(read).filter(_ -> isWhole && changed.to(TimeUnit.MICROSECONDS) <= maxCtimeMicros);
         } catch (IOException _) {
             return Optional.empty();
         }
@@ -172,9 +172,9 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
      * Hashes one block with the mixing steps of SplitMix64. A block of zeros hashes to zero. A CRC is unsuitable,
      * because it is linear and the records contain their own CRCs.
      */
-    private static long hash(ByteBuffer bytes, int block) {
+    private static long hashBlock(ByteBuffer bytes, int block) {
         long sum = 0;
-        for (int at = block * BLOCK; at < (block + 1) * BLOCK; at += Long.BYTES) {
+        for (int at = block * BLOCK_BYTES; at < (block + 1) * BLOCK_BYTES; at += Long.BYTES) {
             long word = bytes.getLong(at) * (at + 1);
             word = (word ^ (word >>> 30)) * 0xbf58476d1ce4e5b9L;
             word = (word ^ (word >>> 27)) * 0x94d049bb133111ebL;
@@ -184,24 +184,24 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     }
 
     @Override
-    public int largest() {
-        return size - BLOCK;
+    public int maxBytes() {
+        return size - BLOCK_BYTES;
     }
 
     @Override
-    public ByteBuffer growTo(int larger) {
-        blockHashes = Arrays.copyOf(blockHashes, larger / BLOCK);
-        content = ByteBuffer.wrap(Arrays.copyOf(content.array(), larger));
+    public ByteBuffer growTo(int newSize) {
+        blockHashes = Arrays.copyOf(blockHashes, newSize / BLOCK_BYTES);
+        content = ByteBuffer.wrap(Arrays.copyOf(content.array(), newSize));
         return content;
     }
 
     @Override
-    public void changed(int at, int length) {
-        long before = hash;
-        for (int block = at / BLOCK; block * BLOCK < at + length; block++) {
-            hash -= blockHashes[block];
-            blockHashes[block] = hash(content, block);
-            hash += blockHashes[block];
+    public void onWritten(int at, int length) {
+        long before = contentHash;
+        for (int block = at / BLOCK_BYTES; block * BLOCK_BYTES < at + length; block++) {
+            contentHash -= blockHashes[block];
+            blockHashes[block] = hashBlock(content, block);
+            contentHash += blockHashes[block];
         }
         try {
             if (!hasFailed) {
@@ -209,7 +209,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
             }
         } catch (IOException e) {
             hasFailed = true;
-            problems.accept("leases are no longer saved in " + path + ": " + e);
+            warningLog.accept("leases are no longer saved in " + path + ": " + e);
             try {
                 file.setLength(0);
             } catch (IOException _) {
@@ -223,39 +223,39 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
      * file is consistent whenever this process dies.
      */
     private void write(int at, int length, long hashBefore) throws IOException {
-        long latestChange = writeHeader(WRITE_TIME, hashBefore);
-        file.seek(BLOCK + at);
+        long maxCtimeMicros = writeHeader(WRITE_ALLOWANCE_MICROS, hashBefore);
+        file.seek(BLOCK_BYTES + at);
         file.write(content.array(), at, length);
-        for (long time = 2 * WRITE_TIME; micros() > latestChange; time *= 2) {
-            latestChange = writeHeader(time, hash);
+        for (long time = 2 * WRITE_ALLOWANCE_MICROS; wallMicros() > maxCtimeMicros; time *= 2) {
+            maxCtimeMicros = writeHeader(time, contentHash);
         }
     }
 
     private long writeHeader(long time, long hashBefore) throws IOException {
-        long latestChange = micros() + time;
-        header.clear().putLong(inode).putLong(latestChange).putInt(size).putInt(content.capacity());
-        header.putLong(hashBefore).putLong(hash);
+        long maxCtimeMicros = wallMicros() + time;
+        header.clear().putLong(inode).putLong(maxCtimeMicros).putInt(size).putInt(content.capacity());
+        header.putLong(hashBefore).putLong(contentHash);
         file.seek(0);
         file.write(header.array());
-        return latestChange;
+        return maxCtimeMicros;
     }
 
-    private long micros() {
+    private long wallMicros() {
         return ChronoUnit.MICROS.between(Instant.EPOCH, wallClock.instant());
     }
 
     @Override
     public boolean repair() {
         try {
-            if (hasFailed || read().isEmpty()) {
+            if (hasFailed || readIfIntact().isEmpty()) {
                 hasFailed = true;
                 file.close();
                 file = create();
-                reserve();
+                preallocate();
                 hasFailed = false;
             }
         } catch (IOException | OverlappingFileLockException e) {
-            problems.accept("leases are no longer saved in " + path + ": " + e);
+            warningLog.accept("leases are no longer saved in " + path + ": " + e);
         }
         return !hasFailed;
     }

@@ -11,13 +11,13 @@ import java.util.SequencedSet;
  *
  * <p>Only engine tasks call its methods, except for {@link #holder()}.
  */
-final class Line {
+final class LocalWaitQueue {
 
     /**
-     * How many of a process's waiters join the queue on the Redis nodes. It must exceed {@link WaitQueue#NEARLY_FIRST}
+     * How many of a process's waiters join the queue on the Redis nodes. It must exceed {@link QueuedWaiter#RANK_THAT_TRIGGERS_POLL}
      * by two, so that other processes see that more waiters follow, even while one of these acquires the lock.
      */
-    static final int FRONT = 4;
+    static final int MAX_WAITERS_AT_FRONT = 4;
 
     /**
      * The observations of the lock, shared by all waiters and updated by those at the front. With a watch of its own, a
@@ -25,65 +25,65 @@ final class Line {
      */
     final RecordWatch watch;
 
-    private final Tick since;
-    private final SequencedSet<Waiter> behind = new LinkedHashSet<>(0);
-    private int atFront;
+    private final Tick firstWaiterStartedAt;
+    private final SequencedSet<Waiter> waitersBehindFront = new LinkedHashSet<>(0);
+    private int frontWaiterCount;
     private volatile Optional<Holder> holder = Optional.empty();
 
     /**
      * Creates an empty queue.
      *
-     * @param since when the first waiter began to contend
+     * @param firstWaiterStartedAt when the first waiter began to contend
      */
-    Line(RecordWatch watch, Tick since) {
+    LocalWaitQueue(RecordWatch watch, Tick firstWaiterStartedAt) {
         this.watch = watch;
-        this.since = since;
+        this.firstWaiterStartedAt = firstWaiterStartedAt;
     }
 
     /**
      * Identifies a local queue. Try-locks and ordinary waiters for the same slot have separate queues.
      *
-     * @param slot the slot's name on the Redis nodes
-     * @param comesLast whether the waiters are try-locks, which let all other waiters go first
+     * @param slotName the slot's name on the Redis nodes
+     * @param isTryLock whether the waiters are try-locks, which let all other waiters go first
      */
-    record Entrance(String slot, boolean comesLast) {}
+    record Key(String slotName, boolean isTryLock) {}
 
     interface Waiter {
         /** Called when the waiter reaches the front, with the number of this process's waiters that are ahead of it. */
-        void advance(int ahead);
+        void onReachedFront(int waitersAhead);
     }
 
     void enter(Waiter waiter) {
-        if (atFront < FRONT) {
-            waiter.advance(atFront++);
+        if (frontWaiterCount < MAX_WAITERS_AT_FRONT) {
+            waiter.onReachedFront(frontWaiterCount++);
         } else {
-            behind.add(waiter);
-            observed();
+            waitersBehindFront.add(waiter);
+            refreshHolder();
         }
     }
 
     void leave(Waiter waiter) {
-        if (behind.remove(waiter)) {
+        if (waitersBehindFront.remove(waiter)) {
             return;
         }
-        atFront--;
-        if (!behind.isEmpty()) {
-            enter(behind.removeFirst());
+        frontWaiterCount--;
+        if (!waitersBehindFront.isEmpty()) {
+            enter(waitersBehindFront.removeFirst());
         }
     }
 
     boolean hasOneWaiter() {
-        return atFront == 1;
+        return frontWaiterCount == 1;
     }
 
     boolean isEmpty() {
-        return atFront == 0;
+        return frontWaiterCount == 0;
     }
 
     /** Refreshes the cached holder after the shared watch was updated. */
-    void observed() {
-        if (!behind.isEmpty()) {
-            holder = watch.holder(since);
+    void refreshHolder() {
+        if (!waitersBehindFront.isEmpty()) {
+            holder = watch.holder(firstWaiterStartedAt);
         }
     }
 

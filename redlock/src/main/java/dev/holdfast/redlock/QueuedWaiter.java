@@ -2,7 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.LockNode.Subscription;
-import dev.holdfast.redlock.SharedRounds.Gathering;
+import dev.holdfast.redlock.RequestBatcher.Batch;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -23,63 +23,63 @@ import org.jspecify.annotations.Nullable;
  * proves that notifications arrive. Far back in a fast-moving queue, it unsubscribes and only polls, so that a release
  * wakes few processes.
  *
- * <p>A waiter first enters its process's {@link Line}. Its id preserves its position relative to the waiters of other
+ * <p>A waiter first enters its process's {@link LocalWaitQueue}. Its id preserves its position relative to the waiters of other
  * processes.
  */
-final class WaitQueue implements Line.Waiter {
+final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /** How much later each waiter tries than the one ahead of it. This is a few round trips. */
-    static final long STEP = 2_000_000;
+    static final long DELAY_PER_RANK_NANOS = 2_000_000;
 
     /**
      * Caps the delay for the waiters ahead. They may be gone, because the nodes send no notification when a waiter
      * leaves.
      */
-    private static final long LONGEST_TURN = 64 * STEP;
+    private static final long MAX_RANK_DELAY_NANOS = 64 * DELAY_PER_RANK_NANOS;
 
     /**
      * A waiter polls when its locally estimated rank drops to this value, because waiters that arrived earlier may have
      * moved from their local queues into the shared one.
      */
-    static final int NEARLY_FIRST = 1;
+    static final int RANK_THAT_TRIGGERS_POLL = 1;
 
     /**
      * How long a lower-priority waiter that is first in the queue delays its attempt. This is usually enough for the
      * responses to a poll.
      */
-    private static final long LAST_LOOK = 12 * STEP;
+    private static final long FINAL_POLL_WAIT_NANOS = 12 * DELAY_PER_RANK_NANOS;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
-    private static final int POLLS_TO_STAY = 3;
+    private static final int MISSED_POLLS_UNTIL_EXPIRY = 3;
 
     /** The poll interval grows by one base interval for each group of this many waiters ahead. */
-    private static final int WAITERS_PER_STEP = 32;
+    private static final int WAITERS_PER_EXTRA_POLL_INTERVAL = 32;
 
     /** How many base intervals may be added to the poll interval, for a high rank or for congestion. */
-    private static final int MOST_STEPS = 7;
+    private static final int MAX_EXTRA_POLL_INTERVALS = 7;
 
     /** The time that a process needs after an outage to reconnect and to see that a node votes. */
-    private static final long RETURN_AFTER_OUTAGE = 1_500_000_000;
+    private static final long REJOIN_AFTER_OUTAGE_NANOS = 1_500_000_000;
 
     /** With the reduced poll rate, a waiter still polls this long before its queue entry would expire. */
-    private static final long EXPIRY_MARGIN = 2 * LeaseTiming.SLOWEST_OPERATION.toNanos();
+    private static final long EXPIRY_MARGIN_NANOS = 2 * LeaseTiming.MAX_REQUEST_TIMEOUT.toNanos();
 
     /** Waiters with a rank below this are always subscribed. A waiter unsubscribes only at twice this rank or more. */
-    private static final int NEAR_FRONT = 6;
+    private static final int ALWAYS_SUBSCRIBED_BELOW_RANK = 6;
 
-    private final Contenders contenders;
+    private final ContenderContext contenderContext;
     private final Engine engine;
     private final Lock lock;
-    private final String name;
+    private final String slotName;
     private final LeaseTiming timing;
     /** Whether the waiter is a try-lock, which lets all other waiters go first. */
-    private final boolean comesLast;
+    private final boolean isTryLock;
 
     /** Whether the waiter has no timeout, so that its polls may be throttled during congestion. */
     private final boolean isStandby;
 
-    /** A single instance, so that {@link Pacing} queues it only once. */
-    private final Runnable catchUp = this::catchUp;
+    /** A single instance, so that {@link CongestionThrottle} queues it only once. */
+    private final Runnable syncWithNodes = this::syncWithNodes;
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
 
@@ -87,56 +87,56 @@ final class WaitQueue implements Line.Waiter {
     private final int[] ranks;
 
     /** The attempt id in the last record that each node showed, by node index. */
-    private final String[] attempts;
-    private final SharedRounds.Seat seat;
+    private final String[] lastAttemptIds;
+    private final RequestBatcher.Participant batchParticipant;
     private Environment.@Nullable Timer nextPoll;
-    private volatile @Nullable Line line;
+    private volatile @Nullable LocalWaitQueue localQueue;
     private volatile boolean joined;
-    private long pollEvery;
+    private long pollIntervalNanos;
     private String waiterId;
 
     /** The waiter id that was last sent to the nodes; empty before the first poll and after leaving the queue. */
-    private String queuedId = "";
+    private String lastSentWaiterId = "";
 
     /** The head start that this waiter gives to those with a higher priority or a better preference. */
-    private long headStart;
+    private long headStartNanos;
     private int preference;
-    private final BitSet failedPolls = new BitSet(0);
-    private @Nullable Tick lastOutage;
+    private final BitSet nodesWithFailedPoll = new BitSet(0);
+    private @Nullable Tick lastOutageAt;
 
     /** The nodes that have reported the rank since {@link #refreshRank}. */
-    private BitSet refreshed = new BitSet(0);
+    private BitSet nodesWithFreshRank = new BitSet(0);
 
     /** For each node, when its last notification arrived if that was a renewal; otherwise null. */
     private final @Nullable Tick[] renewedAt;
 
     /** When a notification last lowered the rank. */
-    private @Nullable Tick movedAt;
+    private @Nullable Tick lastMovedUpAt;
 
     private Environment.@Nullable Timer nextFastPoll;
 
-    WaitQueue(
-            Contenders contenders,
+    QueuedWaiter(
+            ContenderContext contenderContext,
             Lock lock,
-            String name,
+            String slotName,
             LeaseTiming timing,
             String waiterId,
-            Patience patience,
+            WaitMode waitMode,
             Observer observer) {
-        this.contenders = contenders;
-        this.engine = contenders.engine;
-        this.comesLast = patience instanceof Patience.WhileVanished;
-        this.isStandby = patience instanceof Patience.Forever;
+        this.contenderContext = contenderContext;
+        this.engine = contenderContext.engine;
+        this.isTryLock = waitMode instanceof WaitMode.WhileVanished;
+        this.isStandby = waitMode instanceof WaitMode.Forever;
         this.lock = lock;
-        this.name = name;
+        this.slotName = slotName;
         this.timing = timing;
         this.waiterId = waiterId;
         this.observer = observer;
-        this.ranks = new int[engine.nodes()];
-        this.renewedAt = new @Nullable Tick[engine.nodes()];
-        this.attempts = new String[engine.nodes()];
-        Arrays.fill(attempts, LockRecord.FREE);
-        this.seat = engine.rounds.seat(this::pollIn);
+        this.ranks = new int[engine.nodeCount()];
+        this.renewedAt = new @Nullable Tick[engine.nodeCount()];
+        this.lastAttemptIds = new String[engine.nodeCount()];
+        Arrays.fill(lastAttemptIds, LockRecord.FREE);
+        this.batchParticipant = engine.batcher.newParticipant(this::pollInBatch);
     }
 
     String waiterId() {
@@ -146,19 +146,19 @@ final class WaitQueue implements Line.Waiter {
     /**
      * Whether this waiter yields to waiters with a higher priority or a better preference, even if they arrive later.
      */
-    boolean staysBehind() {
-        return headStart > 0;
+    boolean yieldsToOthers() {
+        return headStartNanos > 0;
     }
 
     /** Changes the waiter's id, and with it its queue position. The waiter keeps its subscriptions and observations. */
-    void move(String id, Standing standing, int newPreference) {
+    void changePosition(String id, Standing standing, int newPreference) {
         String before = waiterId;
-        headStart = standing.headStart(newPreference);
+        headStartNanos = standing.headStartNanos(newPreference);
         preference = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
         waiterId = id;
         if (joined) {
-            contenders.left(before);
-            contenders.joined(id, this::poll);
+            contenderContext.removePoller(before);
+            contenderContext.addPoller(id, this::poll);
             refreshRank();
         }
     }
@@ -167,26 +167,26 @@ final class WaitQueue implements Line.Waiter {
      * Returns the remaining nanoseconds for which the waiter lets preferred waiters rejoin after an outage; 0 or less
      * if none. After an outage of the nodes the queue is empty, and waiters rejoin it at different times.
      */
-    long untilPreferredWaitersReturn(Tick now) {
-        return lastOutage == null ? 0 : preference * RETURN_AFTER_OUTAGE - now.leastSince(lastOutage);
+    long nanosUntilPreferredWaitersRejoin(Tick now) {
+        return lastOutageAt == null ? 0 : preference * REJOIN_AFTER_OUTAGE_NANOS - now.leastSince(lastOutageAt);
     }
 
     /**
      * Called when the lock becomes available. A waiter that yields to others refreshes its rank, because one with a
      * higher priority may have joined since the last poll.
      */
-    void onTakeable() {
-        if (staysBehind()) {
+    void onLockAcquirable() {
+        if (yieldsToOthers()) {
             refreshRank();
         }
     }
 
     /**
-     * Polls all nodes for the current rank. Late responses to earlier polls go to the previous {@link #refreshed} set,
+     * Polls all nodes for the current rank. Late responses to earlier polls go to the previous {@link #nodesWithFreshRank} set,
      * and do not count.
      */
     private void refreshRank() {
-        refreshed = new BitSet(0);
+        nodesWithFreshRank = new BitSet(0);
         pollAll();
     }
 
@@ -199,8 +199,8 @@ final class WaitQueue implements Line.Waiter {
      * Returns the holder that the local queue has cached if the waiter is not at its front yet, or else the given
      * holder. Thread-safe.
      */
-    Optional<Holder> holderOr(Optional<Holder> observed) {
-        Line in = line;
+    Optional<Holder> cachedHolderOr(Optional<Holder> observed) {
+        LocalWaitQueue in = localQueue;
         return in == null || joined ? observed : in.holder();
     }
 
@@ -211,12 +211,12 @@ final class WaitQueue implements Line.Waiter {
      * @return the {@link RecordWatch} that this process's waiters share
      */
     RecordWatch enter(RecordWatch watch, Tick since) {
-        Line in = line;
+        LocalWaitQueue in = localQueue;
         if (in == null) {
-            in = contenders.line(new Line.Entrance(name, comesLast), watch, since);
+            in = contenderContext.getOrCreateLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock), watch, since);
             in.enter(this);
-            line = in;
-            engine.outside(() -> contenders.observer.joinedQueue(lock.name()));
+            localQueue = in;
+            engine.runAfterTask(() -> contenderContext.observer.joinedQueue(lock.name()));
         }
         return in.watch;
     }
@@ -226,18 +226,18 @@ final class WaitQueue implements Line.Waiter {
      * that no change is missed in between.
      */
     @Override
-    public void advance(int ahead) {
+    public void onReachedFront(int ahead) {
         joined = true;
         Arrays.fill(ranks, ahead);
-        contenders.joined(waiterId, this::poll);
+        contenderContext.addPoller(waiterId, this::poll);
         subscribe();
-        pollIn(engine.rounds.alone());
+        pollInBatch(engine.batcher.newSoloBatch());
     }
 
     private void subscribe() {
         for (int node = 0; node < ranks.length; node++) {
             int at = node;
-            subscriptions.add(engine.subscribe(node, name, () -> poll(at), change -> onChange(at, change)));
+            subscriptions.add(engine.subscribe(node, slotName, () -> poll(at), change -> onChange(at, change)));
         }
     }
 
@@ -253,7 +253,7 @@ final class WaitQueue implements Line.Waiter {
      * Whether the waiter has unsubscribed and only polls. A lock that it last saw free may then have had several
      * holders since.
      */
-    boolean onlyPolls() {
+    boolean isPollingOnly() {
         return joined && subscriptions.isEmpty();
     }
 
@@ -263,17 +263,17 @@ final class WaitQueue implements Line.Waiter {
      */
     private void onMovedUp() {
         Tick now = engine.now();
-        long handover = movedAt == null ? LONGEST_TURN : now.mostSince(movedAt);
-        movedAt = now;
-        if (2 * handover <= untilTurn()
-                && rank() >= 2 * NEAR_FRONT
-                && !onlyPolls()
-                && !staysBehind()
-                && !comesLast
-                && line != null
-                && line.hasOneWaiter()) {
+        long handover = lastMovedUpAt == null ? MAX_RANK_DELAY_NANOS : now.mostSince(lastMovedUpAt);
+        lastMovedUpAt = now;
+        if (2 * handover <= attemptDelayNanos()
+                && rank() >= 2 * ALWAYS_SUBSCRIBED_BELOW_RANK
+                && !isPollingOnly()
+                && !yieldsToOthers()
+                && !isTryLock
+                && localQueue != null
+                && localQueue.hasOneWaiter()) {
             unsubscribe();
-            pollFast(handover);
+            scheduleFastPoll(handover);
         }
     }
 
@@ -283,18 +283,18 @@ final class WaitQueue implements Line.Waiter {
      *
      * @param handover the recent time from one holder to the next, in nanoseconds
      */
-    private void pollFast(long handover) {
+    private void scheduleFastPoll(long handover) {
         int before = rank();
-        long interval = Math.min(before * Math.clamp(handover / 2, STEP / 2, STEP), LONGEST_TURN);
-        nextFastPoll = engine.after(interval, () -> {
+        long interval = Math.min(before * Math.clamp(handover / 2, DELAY_PER_RANK_NANOS / 2, DELAY_PER_RANK_NANOS), MAX_RANK_DELAY_NANOS);
+        nextFastPoll = engine.schedule(interval, () -> {
             BitSet replied = new BitSet();
             IntConsumer decide = node -> {
                 replied.set(node);
-                if (replied.cardinality() != engine.quorum || !onlyPolls()) {
+                if (replied.cardinality() != engine.quorum || !isPollingOnly()) {
                     return;
                 }
-                if (rank() < before && rank() >= NEAR_FRONT) {
-                    pollFast(interval / (before - rank()));
+                if (rank() < before && rank() >= ALWAYS_SUBSCRIBED_BELOW_RANK) {
+                    scheduleFastPoll(interval / (before - rank()));
                 } else {
                     subscribe();
                 }
@@ -306,17 +306,17 @@ final class WaitQueue implements Line.Waiter {
     }
 
     void leave() {
-        Line in = line;
+        LocalWaitQueue in = localQueue;
         if (in == null) {
             return;
         }
-        line = null;
-        engine.outside(() -> contenders.observer.leftQueue(lock.name()));
+        localQueue = null;
+        engine.runAfterTask(() -> contenderContext.observer.leftQueue(lock.name()));
         // Promote the next local waiter before withdrawing, so that this process stays in the nodes' queue and keeps
         // its subscriptions.
         in.leave(this);
         if (in.isEmpty()) {
-            contenders.forget(new Line.Entrance(name, comesLast));
+            contenderContext.removeLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock));
         }
         if (joined) {
             withdraw();
@@ -325,14 +325,14 @@ final class WaitQueue implements Line.Waiter {
 
     private void withdraw() {
         joined = false;
-        contenders.left(waiterId);
+        contenderContext.removePoller(waiterId);
         unsubscribe();
         cancelNextPoll();
         pollAll();
     }
 
     private void cancelNextPoll() {
-        seat.cancel();
+        batchParticipant.cancel();
         if (nextPoll != null) {
             nextPoll.cancel();
         }
@@ -342,12 +342,12 @@ final class WaitQueue implements Line.Waiter {
      * How many nanoseconds this waiter delays its attempt after the lock becomes available, so that those ahead go
      * first.
      */
-    long untilTurn() {
+    long attemptDelayNanos() {
         // A try-lock adds one, because its rank omits the waiters that have joined since its last poll.
-        long ahead = rank() + (comesLast ? 1L : 0);
-        long turn = Math.min(ahead * STEP, LONGEST_TURN);
-        boolean isFirst = ahead == 0 && refreshed.cardinality() >= engine.quorum;
-        return staysBehind() ? turn + (isFirst ? LAST_LOOK : headStart) : turn;
+        long ahead = rank() + (isTryLock ? 1L : 0);
+        long turn = Math.min(ahead * DELAY_PER_RANK_NANOS, MAX_RANK_DELAY_NANOS);
+        boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
+        return yieldsToOthers() ? turn + (isFirst ? FINAL_POLL_WAIT_NANOS : headStartNanos) : turn;
     }
 
     /** How many waiters are ahead of this one: the median of the ranks on all nodes. */
@@ -358,34 +358,34 @@ final class WaitQueue implements Line.Waiter {
     }
 
     /** Polls all nodes as part of this batch, and schedules the next periodic poll. */
-    private void pollIn(Gathering round) {
+    private void pollInBatch(Batch round) {
         cancelNextPoll();
-        double jitter = 0.75 + round.chance() / 2;
+        double jitter = 0.75 + round.sharedRandom() / 2;
         // Waiters far back poll less often: each poll makes the node count all waiters, and only the first ones must
         // detect a crashed holder quickly. Overloaded nodes get fewer polls too.
         int steps =
-                (int) Math.min(Math.max(rank() / WAITERS_PER_STEP, engine.congestion() / Congestion.LEAST), MOST_STEPS);
-        pollEvery = timing.pollEvery() * (1 + steps);
-        long next = (long) (pollEvery * jitter);
-        if (seesRenewals(round.began)) {
-            long latest = POLLS_TO_STAY * timing.pollEvery() - EXPIRY_MARGIN;
-            next = Math.max(next, (long) (latest * (1 - round.chance() / 10)));
+                (int) Math.min(Math.max(rank() / WAITERS_PER_EXTRA_POLL_INTERVAL, engine.congestionDelayNanos() / CongestionMonitor.MIN_DELAY_NANOS), MAX_EXTRA_POLL_INTERVALS);
+        pollIntervalNanos = timing.pollEvery() * (1 + steps);
+        long next = (long) (pollIntervalNanos * jitter);
+        if (isNotifiedOfRenewals(round.startedAt)) {
+            long latest = MISSED_POLLS_UNTIL_EXPIRY * timing.pollEvery() - EXPIRY_MARGIN_NANOS;
+            next = Math.max(next, (long) (latest * (1 - round.sharedRandom() / 10)));
         }
-        nextPoll = engine.after(next, () -> seat.lead(engine.now()));
-        seat.bookPoll(round.began, next);
+        nextPoll = engine.schedule(next, () -> batchParticipant.runBatch(engine.now()));
+        batchParticipant.schedulePoll(round.startedAt, next);
         pollAll();
     }
 
-    private boolean seesRenewals(Tick now) {
+    private boolean isNotifiedOfRenewals(Tick now) {
         long recently = timing.renewEvery() + timing.operationTimeout();
         return Arrays.stream(renewedAt).allMatch(at -> at != null && now.mostSince(at) <= recently);
     }
 
     private void pollAll() {
         if (isStandby) {
-            contenders.pollsOfStandbys.submit(catchUp);
+            contenderContext.standbyPollThrottle.submit(syncWithNodes);
         } else {
-            catchUp();
+            syncWithNodes();
         }
     }
 
@@ -393,7 +393,7 @@ final class WaitQueue implements Line.Waiter {
      * Brings the nodes' queues up to date with the waiter's current id and membership, and polls them. Several changes
      * since the last call are coalesced.
      */
-    private void catchUp() {
+    private void syncWithNodes() {
         withdrawOutdatedId();
         for (int node = 0; node < ranks.length; node++) {
             poll(node, _ -> {});
@@ -401,16 +401,16 @@ final class WaitQueue implements Line.Waiter {
     }
 
     private void withdrawOutdatedId() {
-        if (!queuedId.isEmpty() && !(joined && queuedId.equals(waiterId))) {
+        if (!lastSentWaiterId.isEmpty() && !(joined && lastSentWaiterId.equals(waiterId))) {
             for (int node = 0; node < ranks.length; node++) {
-                engine.ask(node, new Request.Withdraw(name, queuedId), _ -> {});
+                engine.send(node, new Request.Withdraw(slotName, lastSentWaiterId), _ -> {});
             }
-            queuedId = "";
+            lastSentWaiterId = "";
         }
     }
 
     private void poll(int node) {
-        if (isStandby && engine.congestion() > 0) {
+        if (isStandby && engine.congestionDelayNanos() > 0) {
             pollAll();
         } else {
             poll(node, _ -> {});
@@ -420,10 +420,10 @@ final class WaitQueue implements Line.Waiter {
     private void poll(int node, IntConsumer afterReply) {
         if (joined) {
             withdrawOutdatedId();
-            queuedId = waiterId;
-            long stays = POLLS_TO_STAY * pollEvery / 1_000_000;
-            BitSet responded = refreshed;
-            engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> {
+            lastSentWaiterId = waiterId;
+            long ttlMillis = MISSED_POLLS_UNTIL_EXPIRY * pollIntervalNanos / 1_000_000;
+            BitSet responded = nodesWithFreshRank;
+            engine.send(node, new Request.Observe(slotName, waiterId, ttlMillis), reply -> {
                 if (reply instanceof Reply.Observed) {
                     responded.set(node);
                 }
@@ -434,46 +434,46 @@ final class WaitQueue implements Line.Waiter {
     }
 
     private void onPolled(int node, Reply reply) {
-        if (ranks.length - failedPolls.cardinality() < engine.quorum) {
-            lastOutage = engine.now();
+        if (ranks.length - nodesWithFailedPoll.cardinality() < engine.quorum) {
+            lastOutageAt = engine.now();
         }
-        failedPolls.set(node, !(reply instanceof Reply.Observed));
+        nodesWithFailedPoll.set(node, !(reply instanceof Reply.Observed));
         if (reply instanceof Reply.Observed observed) {
             ranks[node] = observed.rank();
-            attempts[node] = observed.record().attempt();
-            observed(node, observed);
+            lastAttemptIds[node] = observed.record().attempt();
+            forwardObservation(node, observed);
         }
     }
 
     private void onChange(int node, Reply.Observed change) {
         LockRecord record = change.record();
         // A new holder is probably the first waiter of the queue, so estimate that our rank has dropped by one.
-        if (!record.isFree() && !record.attempt().equals(attempts[node]) && ranks[node] > 0) {
+        if (!record.isFree() && !record.attempt().equals(lastAttemptIds[node]) && ranks[node] > 0) {
             int before = rank();
             ranks[node]--;
             if (rank() < before) {
                 onMovedUp();
             }
-            if (ranks[node] == NEARLY_FIRST) {
+            if (ranks[node] == RANK_THAT_TRIGGERS_POLL) {
                 poll(node);
             }
         }
-        renewedAt[node] = record.isHeld() && record.attempt().equals(attempts[node]) ? engine.now() : null;
-        attempts[node] = record.attempt();
-        observed(node, change);
+        renewedAt[node] = record.isHeld() && record.attempt().equals(lastAttemptIds[node]) ? engine.now() : null;
+        lastAttemptIds[node] = record.attempt();
+        forwardObservation(node, change);
     }
 
-    private void observed(int node, Reply.Observed observed) {
-        observer.observed(node, observed);
-        Line in = line;
+    private void forwardObservation(int node, Reply.Observed observed) {
+        observer.onObserved(node, observed);
+        LocalWaitQueue in = localQueue;
         if (in != null) {
-            in.observed();
+            in.refreshHolder();
         }
     }
 
     /** Receives each record that a node reports, by poll or by notification. */
     @FunctionalInterface
     interface Observer {
-        void observed(int node, Reply.Observed observed);
+        void onObserved(int node, Reply.Observed observed);
     }
 }

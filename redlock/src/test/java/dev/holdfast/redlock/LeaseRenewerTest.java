@@ -10,7 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Counts the renewals that one node gets until just before the second round. */
-class LeaseRenewalTest {
+class LeaseRenewerTest {
     private static final Duration LEASE = Duration.ofSeconds(12);
     private static final Duration BEFORE_SECOND_ROUND = Duration.ofMillis(7900);
 

@@ -8,43 +8,43 @@ import java.util.function.BooleanSupplier;
  * Limits the number of an engine's attempts that are in flight, and queues the others. As a result, a release never
  * waits behind many acquisitions, and an attempt's timeouts start only when it is sent. Only engine tasks use it.
  */
-final class AttemptLimit {
+final class AttemptLimiter {
 
     /**
      * The limit of attempts in flight. A connection has at most two calls of 64 requests in flight, so more attempts
      * would only wait in its queue.
      */
-    static final int MOST = 128;
+    static final int MAX_ATTEMPTS_IN_FLIGHT = 128;
 
     /**
      * Queued attempts of contenders that have been waiting for their lock. They go first, because the lock is free
      * meanwhile.
      */
-    private final Queue<BooleanSupplier> ofWaiters = new ArrayDeque<>(0);
+    private final Queue<BooleanSupplier> queuedWaiterAttempts = new ArrayDeque<>(0);
 
-    private final Queue<BooleanSupplier> ofNewcomers = new ArrayDeque<>(0);
+    private final Queue<BooleanSupplier> queuedFirstAttempts = new ArrayDeque<>(0);
     private int inFlight;
 
     /**
      * Starts an attempt now, or when the number in flight drops below the limit.
      *
-     * @param isOfWaiter whether the contender has waited for this lock
-     * @param start starts the attempt, or returns false if the contender has withdrawn. After true, {@link #onDecided}
+     * @param hasWaited whether the contender has waited for this lock
+     * @param start starts the attempt, or returns false if the contender has withdrawn. After true, {@link #onAttemptDecided}
      *     must follow in a later task
      */
-    void submit(boolean isOfWaiter, BooleanSupplier start) {
-        (isOfWaiter ? ofWaiters : ofNewcomers).add(start);
+    void submit(boolean hasWaited, BooleanSupplier start) {
+        (hasWaited ? queuedWaiterAttempts : queuedFirstAttempts).add(start);
         startNext();
     }
 
-    void onDecided() {
+    void onAttemptDecided() {
         inFlight--;
         startNext();
     }
 
     private void startNext() {
-        while (inFlight < MOST && !(ofWaiters.isEmpty() && ofNewcomers.isEmpty())) {
-            if ((ofWaiters.isEmpty() ? ofNewcomers : ofWaiters).remove().getAsBoolean()) {
+        while (inFlight < MAX_ATTEMPTS_IN_FLIGHT && !(queuedWaiterAttempts.isEmpty() && queuedFirstAttempts.isEmpty())) {
+            if ((queuedWaiterAttempts.isEmpty() ? queuedFirstAttempts : queuedWaiterAttempts).remove().getAsBoolean()) {
                 inFlight++;
             }
         }

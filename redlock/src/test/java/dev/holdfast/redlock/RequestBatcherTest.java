@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The renewals and polls of a process share calls, and nobody else notices that. */
-class SharedRoundsTest {
+class RequestBatcherTest {
 
     private static final Duration LEASE = Duration.ofSeconds(12);
     private static final Duration LONGEST = LEASE.multipliedBy(3);
@@ -156,7 +156,7 @@ class SharedRoundsTest {
 
     @Test
     void noRoundIsLargerThanOneCall() {
-        locks("held", 3 * SharedRounds.MOST + 1).forEach(lock -> ask(process, lock, Duration.ZERO));
+        locks("held", 3 * RequestBatcher.MAX_BATCH_SIZE + 1).forEach(lock -> ask(process, lock, Duration.ZERO));
 
         assertThat(callsIn(PERIOD.plus(ROUND_TRIPS), renewalOf("held"))).containsExactly(64L, 64L, 64L, 1L);
     }

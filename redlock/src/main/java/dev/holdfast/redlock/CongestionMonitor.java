@@ -1,0 +1,120 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Estimates how long requests are queued because the Redis nodes or this process lack CPU, and tracks which nodes are
+ * failing. As in TCP Vegas, the queueing delay is the response time minus the fastest response time seen, so a distant
+ * node does not count as slow. All times are in nanoseconds. Only engine tasks use it.
+ */
+final class CongestionMonitor {
+
+    /** A queueing delay below this threshold does not count as congestion. */
+    static final long MIN_DELAY_NANOS = Duration.ofMillis(200).toNanos();
+
+    private static final long MAX_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /**
+     * A peak delay decays by the elapsed time divided by this number. It decays slowly, because the throttled work
+     * would otherwise bring the congestion back at once.
+     */
+    private static final int DECAY_DIVISOR = 4;
+
+    /** How long other processes need at most to reconnect and to repeat their releases after a node has recovered. */
+    private static final long RECOVERY_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /**
+     * A node with outstanding requests counts as failing after this long without a response. Its request timeouts may
+     * have grown to many times this value.
+     */
+    static final long UNRESPONSIVE_TIMEOUT_NANOS = Duration.ofMillis(500).toNanos();
+
+    private final NodeStats[] nodes;
+    private final int quorum;
+
+    CongestionMonitor(int nodes, int quorum, Tick now) {
+        this.nodes = Stream.generate(() -> new NodeStats(now)).limit(nodes).toArray(NodeStats[]::new);
+        this.quorum = quorum;
+    }
+
+    void onRequest(int node, Tick now) {
+        NodeStats to = nodes[node];
+        if (to.requestsInFlight++ == 0) {
+            to.awaitingResponseSince = now;
+        }
+    }
+
+    void onReply(int node, Reply reply, long responseNanos, Tick now) {
+        NodeStats from = nodes[node];
+        from.requestsInFlight--;
+        from.lastRequestFailed = reply instanceof Reply.Unreachable;
+        if (from.lastRequestFailed) {
+            from.failedAt = now;
+        } else {
+            from.awaitingResponseSince = now;
+            // A NoVote reply may be generated locally, so it is no sample of the round trip time.
+            from.minResponseNanos = reply instanceof Reply.NoVote ? from.minResponseNanos : Math.min(from.minResponseNanos, responseNanos);
+            long delay = Math.min(responseNanos - from.minResponseNanos, MAX_DELAY_NANOS);
+            if (delay >= MIN_DELAY_NANOS && delay >= from.decayedPeakDelayNanos(now)) {
+                from.peakDelayNanos = delay;
+                from.peakDelayAt = now;
+            }
+        }
+    }
+
+    /** Whether the node's last request failed, or its outstanding requests have had no response for too long. */
+    boolean isFailing(int node, Tick now) {
+        return nodes[node].lastRequestFailed || nodes[node].isUnresponsive(now);
+    }
+
+    /**
+     * Counts the nodes that are unresponsive or have recently failed. They may still have records of other processes'
+     * failed attempts.
+     */
+    long countRecentlyFailedNodes(Tick now) {
+        return Arrays.stream(nodes)
+                .filter(nodeStats ->
+                        nodeStats.isUnresponsive(now) || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECOVERY_PERIOD_NANOS))
+                .count();
+    }
+
+    /** Returns the recent queueing delay of the fastest quorum of nodes, or 0 if there is no congestion. */
+    long quorumDelayNanos(Tick now) {
+        long[] delays = new long[nodes.length];
+        for (int node = 0; node < delays.length; node++) {
+            NodeStats each = nodes[node];
+            long silence = each.requestsInFlight > 0 ? now.leastSince(each.awaitingResponseSince) - each.minResponseNanos : 0;
+            delays[node] = Math.max(each.decayedPeakDelayNanos(now), Math.min(silence, MAX_DELAY_NANOS));
+        }
+        Arrays.sort(delays);
+        return delays[quorum - 1] < MIN_DELAY_NANOS ? 0 : delays[quorum - 1];
+    }
+
+    private static final class NodeStats {
+        private long minResponseNanos = Long.MAX_VALUE / 2;
+        private long peakDelayNanos;
+        private Tick peakDelayAt;
+        private int requestsInFlight;
+        private boolean lastRequestFailed;
+        private @Nullable Tick failedAt;
+
+        /** When the node last responded, or when it last got a request while none was outstanding. */
+        private Tick awaitingResponseSince;
+
+        NodeStats(Tick now) {
+            this.peakDelayAt = now;
+            this.awaitingResponseSince = now;
+        }
+
+        boolean isUnresponsive(Tick now) {
+            return requestsInFlight > 0 && now.leastSince(awaitingResponseSince) >= UNRESPONSIVE_TIMEOUT_NANOS;
+        }
+
+        long decayedPeakDelayNanos(Tick now) {
+            return peakDelayNanos - now.leastSince(peakDelayAt) / DECAY_DIVISOR;
+        }
+    }
+}

@@ -1,0 +1,84 @@
+package dev.holdfast.redlock;
+
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+
+/**
+ * A rate limiter for the attempts or the polls of standbys. It throttles only during {@link CongestionMonitor}, so that the
+ * Redis nodes and this process have time for renewals. A process with few locks is seldom throttled. Only engine tasks
+ * use it.
+ */
+final class CongestionThrottle {
+
+    /** How many actions may run in each period. An action sends one or two requests to each node. */
+    private static final int PERMITS_PER_PERIOD = 8;
+
+    private final Engine engine;
+    private final int periodInDelays;
+    private final SequencedSet<Runnable> queuedActions = new LinkedHashSet<>(0);
+
+    /** The number of actions that have run in the current period; 0 if no period is running. */
+    private int permitsUsed;
+
+    /**
+     * Creates a rate limiter.
+     *
+     * @param periodInDelays the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
+     *     fewer requests all processes send
+     */
+    private CongestionThrottle(Engine engine, int periodInDelays) {
+        this.engine = engine;
+        this.periodInDelays = periodInDelays;
+    }
+
+    /** Creates the limiter for attempts. Its period is short, because a lock stays free while its attempt waits. */
+    static CongestionThrottle forAttempts(Engine engine) {
+        return new CongestionThrottle(engine, 2);
+    }
+
+    static CongestionThrottle forPolls(Engine engine) {
+        return new CongestionThrottle(engine, 12);
+    }
+
+    /** Runs an action now, or queues it for a later period. An action that is already queued runs only once. */
+    void submit(Runnable action) {
+        if (tryAcquirePermit()) {
+            action.run();
+        } else {
+            queuedActions.add(action);
+        }
+    }
+
+    /** Takes a permit of the current period, and returns false if none is left. Always succeeds without congestion. */
+    private boolean tryAcquirePermit() {
+        long delay = engine.congestionDelayNanos();
+        if (delay == 0) {
+            return true;
+        }
+        if (permitsUsed == PERMITS_PER_PERIOD) {
+            return false;
+        }
+        if (permitsUsed++ == 0) {
+            endPeriodAfter(periodInDelays * delay);
+        }
+        return true;
+    }
+
+    /**
+     * Schedules the end of the current period. The period ends early if the congestion does, so that no long delay
+     * follows an outage.
+     */
+    private void endPeriodAfter(long nanos) {
+        long next = Math.min(nanos, 2 * CongestionMonitor.MIN_DELAY_NANOS);
+        engine.schedule(next, () -> {
+            if (nanos > next && engine.congestionDelayNanos() > 0) {
+                endPeriodAfter(nanos - next);
+                return;
+            }
+            permitsUsed = 0;
+            while (!queuedActions.isEmpty() && tryAcquirePermit()) {
+                queuedActions.removeFirst().run();
+            }
+        });
+    }
+}

@@ -1,0 +1,117 @@
+package dev.holdfast.redlock;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntConsumer;
+
+/**
+ * The state that all contenders of one engine share: limits, local wait queues and cached observations. Only engine
+ * tasks call its methods.
+ */
+final class ContenderContext {
+
+    final Engine engine;
+    final ClaimRegistry claimRegistry;
+    final RedlockObserver observer;
+    final AttemptLimiter attemptLimiter = new AttemptLimiter();
+    final CongestionThrottle standbyAttemptThrottle;
+    final CongestionThrottle standbyPollThrottle;
+
+    /** The close handler of each contender that is waiting or holds a lease. */
+    private final Set<Runnable> closeHandlers = new HashSet<>();
+
+    /**
+     * The observations of earlier contenders, by slot name. A caller that only retries needs them to detect a crashed
+     * holder, so the cache must cover all keys that callers may try in rotation.
+     */
+    private final Map<String, RecordWatch> cachedWatches = new LruMap<>(8192);
+
+    /**
+     * For each queued waiter, a function that polls the node with a given index. Sorted by waiter id, which is the
+     * queue order.
+     */
+    private final Map<String, IntConsumer> pollersByWaiterId = new TreeMap<>();
+
+    private final Map<LocalWaitQueue.Key, LocalWaitQueue> localQueues = new HashMap<>();
+
+    ContenderContext(Engine engine, ClaimRegistry claimRegistry, RedlockObserver observer) {
+        this.engine = engine;
+        this.claimRegistry = claimRegistry;
+        this.observer = observer;
+        this.standbyAttemptThrottle = CongestionThrottle.forAttempts(engine);
+        this.standbyPollThrottle = CongestionThrottle.forPolls(engine);
+    }
+
+    /** Registers a handler that runs when the engine closes. Returns false if the engine is already closed. */
+    boolean addCloseHandler(Runnable handler) {
+        return !engine.isClosed() && closeHandlers.add(handler);
+    }
+
+    void removeCloseHandler(Runnable handler) {
+        closeHandlers.remove(handler);
+    }
+
+    void runCloseHandlers() {
+        List.copyOf(closeHandlers).forEach(Runnable::run);
+    }
+
+    /** Returns the cached observations of earlier contenders for this lock, or the given watch if there are none. */
+    RecordWatch cachedWatchOrDefault(String lock, RecordWatch otherwise) {
+        return cachedWatches.getOrDefault(lock, otherwise);
+    }
+
+    /** Caches the watch for later contenders, or evicts the cached one if the lock is free on all nodes. */
+    void cacheWatch(String lock, RecordWatch watch) {
+        if (watch.isTakenOnAnyNode()) {
+            cachedWatches.put(lock, watch);
+        } else {
+            cachedWatches.remove(lock);
+        }
+    }
+
+    /** Reads a lock's record from each node, and caches the observations for later contenders. */
+    void prefetchRecord(String lock) {
+        RecordWatch first = new RecordWatch(engine.rules, engine.nodeCount());
+        for (int node = 0; node < engine.nodeCount(); node++) {
+            int at = node;
+            engine.send(node, new Request.Observe(lock, "", 0), reply -> {
+                if (reply instanceof Reply.Observed seen) {
+                    RecordWatch watch = cachedWatchOrDefault(lock, first);
+                    watch.recordObservation(at, seen.record(), seen.number(), engine.now());
+                    cacheWatch(lock, watch);
+                }
+            });
+        }
+    }
+
+    /**
+     * Returns this process's local queue for the key, and creates it with this waiter's observations if there is none.
+     */
+    LocalWaitQueue getOrCreateLocalQueue(LocalWaitQueue.Key key, RecordWatch watch, Tick since) {
+        return localQueues.computeIfAbsent(key, _ -> new LocalWaitQueue(watch, since));
+    }
+
+    void removeLocalQueue(LocalWaitQueue.Key key) {
+        localQueues.remove(key);
+    }
+
+    void addPoller(String waiter, IntConsumer poll) {
+        pollersByWaiterId.put(waiter, poll);
+    }
+
+    void removePoller(String waiter) {
+        pollersByWaiterId.remove(waiter);
+    }
+
+    /**
+     * Makes all waiters poll a node that has just regained its vote. Their last poll may have missed it, and with long
+     * leases the next one is far away.
+     */
+    void pollNodeForAllWaiters(int node) {
+        List.copyOf(pollersByWaiterId.values()).forEach(poll -> poll.accept(node));
+    }
+}

@@ -1,0 +1,117 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.SavedLeases.LoadedLease;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * One engine's view of {@link SavedLeases}: the leases that it can resume, and those that it currently saves.
+ * Thread-safe.
+ */
+final class EngineLeaseStore {
+
+    /**
+     * A hash of the node set, its addresses, its maximum lease duration and the holder name. Only leases saved with the
+     * same hash are resumed.
+     */
+    final String nodeSetFingerprint;
+
+    private final SavedLeases savedLeases;
+    private final Engine engine;
+
+    /** For each saved lease that is held, a function that renews it. */
+    private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewersByEntry = new ConcurrentHashMap<>();
+
+    // The leases and the unfinished keepFor releases that earlier processes saved.
+    private final Map<SlotKey, LoadedLease> resumableLeases = new LinkedHashMap<>();
+    private final List<LoadedLease> unfinishedReleases = new ArrayList<>();
+
+    private record SlotKey(String lock, int slot) {}
+
+    EngineLeaseStore(SavedLeases savedLeases, Engine engine, String nodeSet, String holder) {
+        this.savedLeases = savedLeases;
+        this.engine = engine;
+        String addresses =
+                IntStream.range(0, engine.nodeCount()).mapToObj(engine::address).collect(Collectors.joining(" "));
+        byte[] digest = SavedLeases.sha256(String.join(
+                "\n", nodeSet, addresses, "" + engine.servers.isPresent(), "" + engine.maxLeaseDuration.toNanos(), holder));
+        this.nodeSetFingerprint = Base64.getEncoder().encodeToString(Arrays.copyOf(digest, 18));
+        for (LoadedLease loadedLease : savedLeases.take(lease -> engine.rules.isSavedForSameNodes(lease.nodeSetFingerprint(), nodeSetFingerprint))) {
+            if (loadedLease.lease().keptUntil().isPresent()) {
+                unfinishedReleases.add(loadedLease);
+            } else {
+                resumableLeases.merge(new SlotKey(loadedLease.lease().lockName(), loadedLease.lease().slot()), loadedLease, EngineLeaseStore::keepNewer);
+            }
+        }
+    }
+
+    /**
+     * Of two saved leases for one slot, returns the one with the greater fencing token and erases the other. A process
+     * may have reacquired a slot before it noticed that its earlier lease had expired.
+     */
+    private static LoadedLease keepNewer(LoadedLease one, LoadedLease other) {
+        boolean isOneLater = one.lease().token() > other.lease().token();
+        (isOneLater ? other : one).fileEntry().erase();
+        return isOneLater ? one : other;
+    }
+
+    synchronized List<SavedLeases.Entry> entries() {
+        return resumableLeases.values().stream()
+                .map(LoadedLease::lease)
+                .map(it -> new SavedLeases.Entry(it.lockName(), it.slot(), Duration.ofNanos(it.requestedLeaseNanos()), it.note()))
+                .toList();
+    }
+
+    /** Removes and returns the lease that an earlier process saved for this slot, so that only one caller gets it. */
+    synchronized Optional<LoadedLease> take(String lock, int slot) {
+        return Optional.ofNullable(resumableLeases.remove(new SlotKey(lock, slot)));
+    }
+
+    /** Removes and returns the calls of {@link Lease#releaseAndKeep} that an earlier process may not have finished. */
+    synchronized List<LoadedLease> takeUnfinishedReleases() {
+        List<LoadedLease> taken = List.copyOf(unfinishedReleases);
+        unfinishedReleases.clear();
+        return taken;
+    }
+
+    /**
+     * Erases this engine's saved leases that no caller has resumed, and the expired leases of node sets that no engine
+     * has opened.
+     */
+    synchronized void eraseUnresumed() {
+        resumableLeases.values().forEach(loadedLease -> loadedLease.fileEntry().erase());
+        resumableLeases.clear();
+        Tick now = engine.now();
+        savedLeases.take(lease -> lease.isExpired(now))
+                .forEach(loadedLease -> loadedLease.fileEntry().erase());
+    }
+
+    LeaseFile.FileEntry newFileEntry() {
+        return savedLeases.newFileEntry();
+    }
+
+    /** Registers the function that {@link #renewAll} calls to renew the held lease in this file entry. */
+    void addRenewer(LeaseFile.FileEntry place, Supplier<CompletableFuture<?>> renewal) {
+        renewersByEntry.put(place, renewal);
+    }
+
+    void removeRenewer(LeaseFile.FileEntry place) {
+        renewersByEntry.remove(place);
+    }
+
+    CompletableFuture<Void> renewAll() {
+        return CompletableFuture.allOf(
+                renewersByEntry.values().stream().map(Supplier::get).toArray(CompletableFuture[]::new));
+    }
+}

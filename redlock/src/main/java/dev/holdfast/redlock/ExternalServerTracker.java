@@ -1,0 +1,146 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.ExternalNode.Voter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks, for the address of each external node, the server whose votes this process counts. An open connection stays
+ * with its server when the address moves to another one, so a server counts only while new connections reach it too.
+ * Only engine tasks use it.
+ */
+final class ExternalServerTracker {
+
+    private static final String STALE_PROBE_REASON =
+            "no new connection has confirmed that its address still leads to the same server";
+
+    private final SafetyRules rules;
+    private final long maxLeaseNanos;
+    private final List<AddressState> addresses;
+    private Sights probeResults;
+
+    /**
+     * Creates a tracker for which no node has been probed yet.
+     *
+     * @param maxLeaseNanos the node set's {@code maxLeaseDuration}, in nanoseconds
+     */
+    ExternalServerTracker(SafetyRules rules, int nodes, long maxLeaseNanos) {
+        this.rules = rules;
+        this.maxLeaseNanos = maxLeaseNanos;
+        this.addresses = Stream.generate(AddressState::new).limit(nodes).toList();
+        this.probeResults = collectProbeResults();
+    }
+
+    private Sights collectProbeResults() {
+        return new Sights(rules, addresses.stream().map(at -> at.lastProbeResult).toList());
+    }
+
+    /** The latest probe result of each node. */
+    Sights probeResults() {
+        return probeResults;
+    }
+
+    /**
+     * Whether the next probe must open a new connection. That is due early enough to allow several retries before the
+     * server's votes stop counting.
+     */
+    boolean needsNewConnection(int node, Tick now) {
+        AddressState addressState = addresses.get(node);
+        return addressState.reachedAt == null
+                || probeResults.countedVoter(node).isEmpty()
+                || now.mostSince(addressState.reachedAt) >= maxLeaseNanos / 5;
+    }
+
+    /** Records the result of a probe that was sent at {@code sent}. */
+    void recordProbeResult(int node, boolean usedNewConnection, Tick sent, Sight sight) {
+        AddressState addressState = addresses.get(node);
+        if (usedNewConnection && !sight.run().isEmpty()) {
+            addressState.recordReachedServer(sight.run(), sent);
+        }
+        boolean leadsToSeveral = addressState.earlierServerReappearedAt != null && sent.leastSince(addressState.earlierServerReappearedAt) < 2 * maxLeaseNanos;
+        addressState.lastProbeResult = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
+        probeResults = collectProbeResults();
+        for (int each = 0; each < addresses.size(); each++) {
+            // One failed probe does not revoke a vote, because the open connection may still work.
+            if (!(probeResults.probeResultAt(each).status() instanceof Reply.Unreachable)) {
+                addresses.get(each).countedGeneration =
+                        probeResults.countedVoter(each).map(Voter::generation).orElse("");
+            }
+        }
+    }
+
+    /** Returns why this process must not request a vote from the node now; empty if it may. */
+    String noVoteReason(int node, Tick now) {
+        AddressState addressState = addresses.get(node);
+        if (addressState.countedGeneration.isEmpty() || addressState.reachedAt == null) {
+            return probeResults.objection(node);
+        }
+        return rules.isProbeRecent(addressState.reachedAt, now, maxLeaseNanos) ? "" : STALE_PROBE_REASON;
+    }
+
+    /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */
+    boolean recordVoterAndCheck(Voter voter) {
+        AddressState addressState = addresses.get(voter.place());
+        addressState.lastVoter = Optional.of(voter);
+        return rules.isSameServer(addressState.countedGeneration, voter.generation());
+    }
+
+    /** The server that sent the node's last vote. */
+    Optional<Voter> lastVoter(int node) {
+        return addresses.get(node).lastVoter;
+    }
+
+    /**
+     * Defers a request until the node's first probe has completed. Returns false, and defers nothing, if it already
+     * has.
+     */
+    boolean deferUntilFirstProbe(int node, Runnable request) {
+        List<Runnable> deferredRequests = addresses.get(node).deferredRequests;
+        return deferredRequests != null && deferredRequests.add(request);
+    }
+
+    /** Runs the node's deferred requests, and stops deferring new ones. */
+    void runDeferredRequests(int node) {
+        List<Runnable> deferredRequests = addresses.get(node).deferredRequests;
+        addresses.get(node).deferredRequests = null;
+        if (deferredRequests != null) {
+            deferredRequests.forEach(Runnable::run);
+        }
+    }
+
+    /** This process's view of the server behind one address. */
+    private static final class AddressState {
+        private Sight lastProbeResult = Sight.without(new Reply.Unreachable("status not known yet"));
+        /** The generation whose votes count; empty for none. */
+        private String countedGeneration = "";
+
+        private Optional<Voter> lastVoter = Optional.empty();
+        private @Nullable List<Runnable> deferredRequests = new ArrayList<>();
+
+        /** The Redis {@code run_id} of the server process that a new connection last reached. */
+        private String runId = "";
+
+        /** When the last probe was sent that reached a server on a new connection. */
+        private @Nullable Tick reachedAt;
+        private final Map<String, Boolean> earlierRunIds = new LruMap<>(16);
+        /**
+         * When an earlier server process last responded again. It is then still running, so the address leads to
+         * several servers, and not to one that has restarted.
+         */
+        private @Nullable Tick earlierServerReappearedAt;
+
+        void recordReachedServer(String reachedRunId, Tick at) {
+            if (!reachedRunId.equals(runId)) {
+                earlierServerReappearedAt = earlierRunIds.containsKey(reachedRunId) ? at : earlierServerReappearedAt;
+                earlierRunIds.put(runId, true);
+                runId = reachedRunId;
+            }
+            reachedAt = at;
+        }
+    }
+}

@@ -1,0 +1,357 @@
+package dev.holdfast.redlock;
+
+import dev.holdfast.redlock.Acquisition.NodeFault;
+import dev.holdfast.redlock.Lease.Renewal;
+import dev.holdfast.redlock.RequestBatcher.Batch;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Renews a {@link Lease} periodically, and detects when it is at risk, overdue or expired. Only engine tasks use it.
+ */
+final class LeaseRenewer {
+
+    /** The loss of a lease is reported this long before its validity ends, so that the report is never late. */
+    private static final long EXPIRY_MARGIN_NANOS = 5_000_000;
+
+    private final Engine engine;
+    private final LeaseState state;
+    private final Claim claim;
+    private final RecordWatch watch;
+    private final Listener listener;
+    private final RequestBatcher.Participant batchParticipant;
+    private final Runnable renewWithShortenedLease = this::renewWithShortenedLease;
+    private final Runnable retryCallback = this::onTimer;
+    private Environment.@Nullable Timer timer;
+    private Tick lastPeriodicRenewalAt;
+
+    /**
+     * How far the renewals are ahead of their schedule: the total time by which they were early, minus the total by
+     * which they were late.
+     */
+    private long aheadOfScheduleNanos;
+
+    /** The number of renewals in flight, by node index. Each one gets a reply eventually, if only a timeout. */
+    private final int[] renewalsInFlight;
+
+    private boolean atRisk;
+    private boolean isPastMaxHold;
+
+    /** Whether the lease was resumed, and no quorum has renewed it since. */
+    private boolean awaitsFirstRenewalAfterResume;
+
+    /** Receives the results of the timer and of the renewals, inside engine tasks. */
+    interface Listener {
+        void onEvent(LeaseEvent event);
+
+        void onRenewalDecided(Renewal outcome, long tookNanos);
+
+        /** Called during a hand-over, once the validity granted to the application has expired. */
+        void onGrantedValidityExpired();
+
+        void onLeaseExpired();
+    }
+
+    LeaseRenewer(Engine engine, LeaseState state, RecordWatch watch, Listener listener) {
+        this.engine = engine;
+        this.state = state;
+        this.claim = state.claim;
+        this.watch = watch;
+        this.listener = listener;
+        this.lastPeriodicRenewalAt = state.heldSince();
+        this.renewalsInFlight = new int[engine.nodeCount()];
+        this.batchParticipant = engine.batcher.newParticipant(round -> checkAndRenew(engine.now(), round));
+    }
+
+    /** Whether the lease has expired, or has too little time left to be continued. */
+    static boolean hasExpired(Engine engine, LeaseState state, Tick now) {
+        return !engine.rules.mayStillRenew(state.remainingNanos(now) - EXPIRY_MARGIN_NANOS);
+    }
+
+    void start() {
+        registerNextRenewal();
+        scheduleTimer(engine.now());
+        engine.processExitDeadline.addListener(renewWithShortenedLease);
+    }
+
+    /**
+     * Starts the renewals of a resumed lease. The first one is immediate, because the restart has used up part of the
+     * lease.
+     */
+    void startResumed() {
+        engine.processExitDeadline.addListener(renewWithShortenedLease);
+        awaitsFirstRenewalAfterResume = true;
+        lastPeriodicRenewalAt = engine.now().plus(-state.timing.renewEvery());
+        registerNextRenewal();
+        onTimer();
+    }
+
+    /** Renews at once when the process announces its exit, so that the nodes store the shortened lease. */
+    private void renewWithShortenedLease() {
+        if (shouldRenew()) {
+            renew(engine.allNodes(), _ -> {});
+            reschedule();
+        }
+    }
+
+    void stop() {
+        engine.processExitDeadline.removeListener(renewWithShortenedLease);
+        engine.retries.remove(retryCallback);
+        batchParticipant.cancel();
+        if (timer != null) {
+            timer.cancel();
+        }
+    }
+
+    /**
+     * Renews now, in addition to the periodic renewals. The lease keeps its duration if that is longer than the
+     * requested one.
+     */
+    void renewNow(LeaseTiming requestedTiming, Consumer<Renewal> onDecided) {
+        claim.timing = requestedTiming.lease() > claim.timing.lease() ? requestedTiming : claim.timing;
+        renew(engine.allNodes(), onDecided);
+    }
+
+    void onHandOver() {
+        checkGrantedValidity(engine.now());
+        reschedule();
+        if (isPastMaxHold) {
+            renew(
+                    engine.allNodes(),
+                    _ -> {}); // Renewals stopped at maxHold, so the lease may be about to expire.
+        }
+    }
+
+    /**
+     * Reschedules the timer after a change. Just before the lease expires, the timer is already due and must not be
+     * moved.
+     */
+    void reschedule() {
+        Tick now = engine.now();
+        if (!state.hasEnded() && shouldRenew() && state.remainingNanos(now) > EXPIRY_MARGIN_NANOS) {
+            scheduleTimer(now);
+        }
+    }
+
+    /**
+     * Handles the lease's single timer, which serves renewals, the at-risk warning, and the expiry of the lease, of the
+     * granted validity and of {@code maxHold}.
+     */
+    private void onTimer() {
+        Tick now = engine.now();
+        if (!state.hasEnded() && shouldRenew() && now.mostSince(lastPeriodicRenewalAt) >= state.timing.renewEvery()) {
+            batchParticipant.runBatch(now);
+        } else {
+            checkAndRenew(now, null);
+        }
+    }
+
+    /** Whether renewals continue. They stop after {@code maxHold}, unless a hand-over has begun. */
+    boolean shouldRenew() {
+        return !isPastMaxHold || !state.canExtendValidity();
+    }
+
+    private void registerNextRenewal() {
+        batchParticipant.scheduleRenewal(lastPeriodicRenewalAt, state.timing.renewEvery(), aheadOfScheduleNanos);
+    }
+
+    /**
+     * Checks all deadlines, sends the renewals that are due, and reschedules the timer.
+     *
+     * @param round the batch of a periodic renewal; null between two periodic renewals
+     */
+    private void checkAndRenew(Tick now, @Nullable Batch round) {
+        if (state.hasEnded()) {
+            return;
+        }
+        if (hasExpired(engine, state, now)) {
+            listener.onLeaseExpired();
+            return;
+        }
+        checkGrantedValidity(now);
+        checkMaxHold(now);
+        checkRisk(now);
+        BitSet nodes = nodesToRenew(now, round);
+        scheduleTimer(now);
+        if (!nodes.isEmpty()) {
+            renew(nodes, _ -> {});
+        }
+    }
+
+    private void scheduleTimer(Tick now) {
+        long left = state.remainingNanos(now);
+        long next = state.timing.rejoinEvery() - now.mostSince(lastPeriodicRenewalAt) % state.timing.rejoinEvery();
+        if (awaitsFirstRenewalAfterResume) { // The restart has used up part of the lease, and new connections may be slow.
+            next = Math.min(next, state.timing.operationTimeout());
+        }
+        if (!atRisk) {
+            next = Math.min(next, state.acknowledgedValidityNanos(now) - state.timing.riskBudget());
+        }
+        if (left > EXPIRY_MARGIN_NANOS) {
+            next = Math.min(next, left - EXPIRY_MARGIN_NANOS);
+        }
+        if (state.canExtendValidity() && !isPastMaxHold) {
+            next = Math.min(next, state.nanosUntilMaxHold(now));
+        }
+        long remainingGrantNanos = state.canExtendValidity() ? 0 : state.remainingGrantNanos(now);
+        if (remainingGrantNanos > 0) {
+            next = Math.min(next, remainingGrantNanos);
+        }
+        if (timer != null) {
+            timer.cancel();
+        }
+        timer = engine.schedule(Math.max(next, 1), this::onTimer);
+    }
+
+    private void checkGrantedValidity(Tick now) {
+        if (!state.canExtendValidity() && state.remainingGrantNanos(now) <= 0) {
+            listener.onGrantedValidityExpired();
+        }
+    }
+
+    private void checkMaxHold(Tick now) {
+        if (state.canExtendValidity() && !isPastMaxHold && state.nanosUntilMaxHold(now) <= 0) {
+            isPastMaxHold = true;
+            listener.onEvent(new LeaseEvent.Overdue(Duration.ofNanos(state.remainingNanos(now))));
+        }
+    }
+
+    private void checkRisk(Tick now) {
+        long left = state.remainingNanos(now);
+        if (!atRisk && state.acknowledgedValidityNanos(now) <= state.timing.riskBudget()) {
+            atRisk = true;
+            listener.onEvent(new LeaseEvent.AtRisk(Duration.ofNanos(left)));
+        }
+    }
+
+    /**
+     * Selects the nodes to renew: all for a periodic renewal, and otherwise only those that missed the last one. A
+     * reply that is merely slow causes no retry, because that would triple the renewals of a process that lacks CPU.
+     */
+    private BitSet nodesToRenew(Tick now, @Nullable Batch round) {
+        BitSet nodes = new BitSet();
+        if (!shouldRenew()) {
+            return nodes;
+        }
+        if (round != null) {
+            aheadOfScheduleNanos += state.timing.renewEvery() - round.startedAt.mostSince(lastPeriodicRenewalAt);
+            lastPeriodicRenewalAt = round.startedAt;
+            registerNextRenewal();
+        }
+        long upToDateValidityNanos = engine.rules.acknowledgementValidityNanos(state.timing) - state.timing.renewEvery();
+        for (int node = 0; node < engine.nodeCount(); node++) {
+            boolean mayRetry = awaitsFirstRenewalAfterResume || renewalsInFlight[node] == 0;
+            nodes.set(node, round != null || (mayRetry && claim.remainingValidityNanosOn(node, now) < upToDateValidityNanos));
+        }
+        return nodes;
+    }
+
+    private void renew(BitSet nodes, Consumer<Renewal> onDecided) {
+        if (state.hasEnded() || !engine.rules.mayStillRenew(state.remainingNanos(engine.now()))) {
+            onDecided.accept(new Renewal.Lost());
+            return;
+        }
+        RenewalRound round = new RenewalRound(nodes.cardinality(), onDecided);
+        long leaseMillis = state.nextLeaseMillis(round.sentAt);
+        nodes.stream().forEach(node -> renewalsInFlight[node]++);
+        nodes.stream()
+                .forEach(node -> engine.send(
+                        node,
+                        claim.newRenewRequest(watch.expiryWitness(node, round.sentAt), state.token, leaseMillis),
+                        reply -> round.onReply(node, reply)));
+    }
+
+    /** Records a node's acknowledgement. Returns false if it is ignored because the lease has ended or expired. */
+    boolean acknowledge(int node, Tick sentAt, Tick now, LeaseTiming requestedTiming) {
+        if (state.hasEnded() || !engine.rules.mayStillRenew(state.remainingNanos(now))) {
+            return false;
+        }
+        boolean cancels = state.acknowledge(node, sentAt, now, requestedTiming);
+        if (cancels && timer != null) { // A cancelled vote may end the lease earlier, so check it again at once.
+            timer.cancel();
+            timer = engine.schedule(0, this::onTimer);
+        }
+        if (atRisk && state.acknowledgedValidityNanos(now) > state.timing.riskBudget()) {
+            atRisk = false;
+            listener.onEvent(new LeaseEvent.Recovered(Duration.ofNanos(state.remainingNanos(now))));
+        }
+        return true;
+    }
+
+    /** Counts the replies to one set of renewal requests, and decides the outcome. */
+    private final class RenewalRound {
+        private final Consumer<Renewal> onDecided;
+        private final List<NodeFault> faults = new ArrayList<>(0);
+        private final Tick sentAt = engine.now();
+        private final LeaseTiming requestTiming = claim.timing;
+        private final int requestCount;
+        private int pendingReplies;
+        private int acknowledgedCount;
+        private boolean decided;
+
+        RenewalRound(int asked, Consumer<Renewal> onDecided) {
+            this.requestCount = asked;
+            this.pendingReplies = asked;
+            this.onDecided = onDecided;
+        }
+
+        void onReply(int node, Reply reply) {
+            Tick now = engine.now();
+            renewalsInFlight[node]--;
+            claim.onWriteReply(node, sentAt, reply);
+            switch (reply) {
+                case Reply.Done() -> acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
+                case Reply.NoVote stored
+                when stored.equals(Reply.NoVote.STORED) && engine.rules.mayExtendVote(claim.remainingValidityNanosOn(node, now)) ->
+                    acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
+                case Reply.Held held -> {
+                    watch.recordObservation(node, held.record(), held.number(), now);
+                    claim.releaseLeftover(node, held.record());
+                    recordFault(node, "another holder has the lock");
+                }
+                case Reply.NoVote(var reason) -> recordFault(node, reason);
+                case Reply.Unreachable(var reason) -> recordFault(node, reason);
+                case Reply.Stale _ -> recordFault(node, "overtaken by a later renewal");
+                default -> throw new IllegalStateException("not an answer to a renewal: " + reply);
+            }
+            pendingReplies--;
+            if (state.validFor().isZero()) {
+                decide(new Renewal.Lost());
+            } else if (acknowledgedCount >= engine.quorum) {
+                boolean hasOtherPeriod = state.timing.renewEvery() != requestTiming.renewEvery();
+                // Switch only now, or the remainder of the shorter lease would be reported as at risk.
+                state.timing = requestTiming;
+                if (hasOtherPeriod) {
+                    registerNextRenewal();
+                }
+                awaitsFirstRenewalAfterResume = false;
+                decide(new Renewal.Renewed(state.validFor()));
+            } else if (acknowledgedCount + pendingReplies < engine.quorum) {
+                decide(new Renewal.Missed(state.validFor(), List.copyOf(faults)));
+            }
+        }
+
+        private void recordFault(int node, String reason) {
+            faults.add(new NodeFault(engine.address(node), reason));
+            if (!state.hasEnded()) {
+                engine.retries.add(retryCallback);
+            }
+        }
+
+        private void decide(Renewal outcome) {
+            if (decided) {
+                return;
+            }
+            decided = true;
+            onDecided.accept(outcome);
+            // Report only rounds that could have renewed the lease, and that no release has interrupted.
+            if (requestCount >= engine.quorum && !state.isReleased()) {
+                listener.onRenewalDecided(outcome, engine.now().mostSince(sentAt));
+            }
+        }
+    }
+}
