@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.HttpCalls;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.ConfigMapBuilder;
 import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
@@ -36,7 +36,7 @@ class EtcdRestoreTest {
     void aStandbyFillsNewCaches(@TempDir Path certificate) throws Exception {
         try (ApiServer before = RealApiServer.startSecondServer();
                 ApiServer restored = RealApiServer.startSecondServer();
-                CutProxy proxy = new CutProxy(endpoint(before));
+                FaultProxy proxy = new FaultProxy(endpoint(before));
                 KubernetesClient client = new KubernetesClientBuilder()
                         .withConfig(before.operatorConfig(Chart.NAMESPACE)
                                 .withMasterUrl("https://" + proxy.endpoint())
@@ -55,8 +55,8 @@ class EtcdRestoreTest {
             await().atMost(TIMEOUT).until(() -> HttpCalls.get(metrics).body().contains("caches_current 1.0"));
             await().during(Duration.ofSeconds(2)).until(() -> !standby.isLeading());
 
-            proxy.leadTo(endpoint(restored));
-            proxy.cut();
+            proxy.routeTo(endpoint(restored));
+            proxy.closeConnections();
 
             await().atMost(TIMEOUT).until(() -> shop.endpoints("payments"), List.of("10.1.1.2")::equals);
         }
@@ -67,7 +67,7 @@ class EtcdRestoreTest {
     void aLeaderFillsNewCaches(@TempDir Path certificate) throws Exception {
         try (ApiServer before = RealApiServer.startSecondServer();
                 ApiServer restored = RealApiServer.startSecondServer();
-                CutProxy proxy = new CutProxy(endpoint(before));
+                FaultProxy proxy = new FaultProxy(endpoint(before));
                 KubernetesClient client = new KubernetesClientBuilder()
                         .withConfig(before.operatorConfig(Chart.NAMESPACE)
                                 .withMasterUrl("https://" + proxy.endpoint())
@@ -99,8 +99,8 @@ class EtcdRestoreTest {
                             .withSpec(lease(before).require().getSpec())
                             .build());
 
-            proxy.leadTo(endpoint(restored));
-            proxy.cut();
+            proxy.routeTo(endpoint(restored));
+            proxy.closeConnections();
 
             await().atMost(TIMEOUT).until(() -> shop.endpoints("payments"), List.of("10.1.1.2")::equals);
         }

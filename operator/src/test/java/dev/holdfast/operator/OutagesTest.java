@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.OwnerReference;
@@ -50,7 +50,7 @@ class OutagesTest {
         chart.install(server.client());
         TestNamespace namespace = TestNamespace.create(server.client());
         int port = URI.create(server.config().build().getMasterUrl()).getPort();
-        try (CutProxy proxy = new CutProxy(new Endpoint("127.0.0.1", port));
+        try (FaultProxy proxy = new FaultProxy(new Endpoint("127.0.0.1", port));
                 KubernetesClient client = OperatorClient.builder()
                         .withConfig(server.operatorConfig(Chart.NAMESPACE)
                                 .withMasterUrl("https://" + proxy.endpoint())
@@ -69,17 +69,17 @@ class OutagesTest {
 
             // When
             if (connections.equals("silent")) {
-                proxy.swallow();
+                proxy.dropAllData();
             } else {
-                proxy.answer(_ -> new byte[0]);
-                proxy.cut();
+                proxy.rewriteResponses(_ -> new byte[0]);
+                proxy.closeConnections();
             }
             await().atMost(LONG).until(() -> !replica.isLeading());
             assertThat(replica.notReadyReasons()).isEmpty();
             pods.delete("app-1");
             pods.reportHeld("app-2", "payments", 200);
             namespace.createLock("orders", "{nodeSet: absent}");
-            proxy.answer(UnaryOperator.identity());
+            proxy.rewriteResponses(UnaryOperator.identity());
             proxy.heal();
 
             // Then

@@ -13,7 +13,7 @@ import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisProcess;
@@ -54,16 +54,16 @@ class RoutingByRedisTest {
     private final ApiServer server;
     private final TestNamespace namespace;
     private final TestPods pods;
-    private final RedisProcess redis = RedisProcess.any("--requirepass", "right");
+    private final RedisProcess redis = RedisProcess.startAny("--requirepass", "right");
     private final RedisNodeClient nodes = new RedisNodeClient();
-    private final CutProxy proxy;
+    private final FaultProxy proxy;
     private final List<AutoCloseable> started = new ArrayList<>();
 
     RoutingByRedisTest(ApiServer server) throws IOException {
         this.server = server;
         this.namespace = TestNamespace.create(server.client());
         this.pods = namespace.pods();
-        this.proxy = new CutProxy(
+        this.proxy = new FaultProxy(
                 new Endpoint("127.0.0.1", server.client().getMasterUrl().getPort()));
         started.addAll(List.of(redis, nodes, proxy));
         namespace.apply(
@@ -89,7 +89,7 @@ class RoutingByRedisTest {
         createLockAndPods(2);
         Lease reported = acquire(engine("web-1"), WEB.withHolders(2));
         pods.reportHeld("web-1", "web", reported.fencingToken(), reported.slot());
-        CutProxy link = new CutProxy(redis.endpoint());
+        FaultProxy link = new FaultProxy(redis.endpoint());
         started.add(link);
         Redlock silent = engine("web-2", link.endpoint());
         acquire(silent, WEB.withHolders(2));
@@ -112,7 +112,7 @@ class RoutingByRedisTest {
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();
 
         // As after a crash, the pod neither renews nor releases its lease.
-        link.swallow();
+        link.dropAllData();
         awaitTraffic(1);
     }
 
@@ -131,7 +131,7 @@ class RoutingByRedisTest {
         pods.reportCampaigning("web-1", "web");
 
         secrets.areBroken = true;
-        proxy.cut();
+        proxy.closeConnections();
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
         await().atMost(AWAIT_TIMEOUT).until(() -> leader.canRoute() && !leader.hasCurrentCaches());

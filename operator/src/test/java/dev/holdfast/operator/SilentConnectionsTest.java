@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.client.http.BasicBuilder;
 import io.fabric8.kubernetes.client.http.HttpRequest;
@@ -39,13 +39,13 @@ class SilentConnectionsTest {
     private final Path directory;
     private final Chart chart = Chart.render();
     private final TestNamespace namespace;
-    private final CutProxy proxy;
+    private final FaultProxy proxy;
     private final List<OperatorProcess> replicas = new ArrayList<>();
 
     SilentConnectionsTest(ApiServer server, @TempDir Path directory) throws IOException {
         this.server = server;
         this.directory = directory;
-        this.proxy = new CutProxy(
+        this.proxy = new FaultProxy(
                 new Endpoint("127.0.0.1", server.client().getMasterUrl().getPort()));
         this.namespace = TestNamespace.create(server.client());
         chart.install(server.client());
@@ -69,7 +69,7 @@ class SilentConnectionsTest {
         namespace.awaitHolder("payments", "app-1:100");
         Instant forgotten = Instant.now();
 
-        proxy.forget();
+        proxy.blackholeOpenConnections();
         namespace.pods().reportHeld("app-2", "payments", 200);
 
         await().atMost(AWAIT_TIMEOUT).until(() -> !hasCurrentCaches(leader));
@@ -90,7 +90,7 @@ class SilentConnectionsTest {
         OperatorProcess standby = start("https://" + proxy.endpoint());
         Instant forgotten = Instant.now();
 
-        proxy.forget();
+        proxy.blackholeOpenConnections();
         namespace.pods().reportHeld("app-2", "payments", 200);
         awaitEndpoint("10.1.1.2");
         leader.kill();
@@ -127,7 +127,7 @@ class SilentConnectionsTest {
             awaitEndpoint("10.1.1.1");
             await().during(Duration.ofSeconds(7)).atMost(AWAIT_TIMEOUT).until(loops.reconcileLoops::hasCurrentCaches);
 
-            proxy.forget();
+            proxy.blackholeOpenConnections();
             await().atMost(AWAIT_TIMEOUT).until(() -> !loops.reconcileLoops.canRoute());
             assertThat(loops.reconcileLoops.hasCurrentCaches()).isFalse();
             List<Boolean> couldRoute = new CopyOnWriteArrayList<>();

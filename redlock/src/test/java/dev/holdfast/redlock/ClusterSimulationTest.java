@@ -11,17 +11,17 @@ class ClusterSimulationTest {
 
     private static final int THREADS = 2;
 
-    /** Each {@link ClusterScene} also ends in its schedule, and the locks must then be held again. */
+    /** Each {@link MultiClusterScenario} also ends in its schedule, and the locks must then be held again. */
     @Test
     void noSceneOfTwoClustersGivesTwoHolders() throws InterruptedException, ExecutionException {
         Campaign campaign = Campaign.run(
-                Settings::across,
+                Settings::acrossClusters,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(14, 70, 70)),
+                Long.getLong("simulation.schedules", SampleSize.of(14, 70, 70)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-        assertThat(Count.OF_CLUSTERS).allMatch(count -> campaign.statistics().get(count) > 0, "happens");
+        assertThat(Count.MULTI_CLUSTER_COUNTS).allMatch(count -> campaign.statistics().get(count) > 0, "happens");
         assertThat(campaign.statistics().get(Count.RULE_A))
                 .as("durable nodes that came back")
                 .isPositive();
@@ -29,7 +29,7 @@ class ClusterSimulationTest {
 
     @Test
     void oneSchedule() {
-        Simulation simulation = Simulation.of(Settings.across(Long.getLong("simulation.seed", 1)));
+        Simulation simulation = Simulation.of(Settings.acrossClusters(Long.getLong("simulation.seed", 1)));
         simulation.run();
         assertThat(simulation.statistics.get(Count.EVENTS)).isPositive();
     }

@@ -30,19 +30,19 @@ class EarlyAdmissionTest {
     @Test
     void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
         Campaign campaign = Campaign.run(
-                Settings::early,
+                Settings::withEarlyAdmission,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(12, 200, 4000)),
+                Long.getLong("simulation.schedules", SampleSize.of(12, 200, 4000)),
                 2);
 
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-        assertThat(campaign.statistics().get(Count.EARLY)).as(Count.EARLY.text).isPositive();
+        assertThat(campaign.statistics().get(Count.EARLY_ADMISSIONS)).as(Count.EARLY_ADMISSIONS.text).isPositive();
     }
 
     @Test
     void oneSchedule() {
-        Simulation simulation = Simulation.of(Settings.early(Long.getLong("simulation.seed", 1)));
+        Simulation simulation = Simulation.of(Settings.withEarlyAdmission(Long.getLong("simulation.seed", 1)));
         simulation.run();
         assertThat(simulation.statistics.get(Count.EVENTS)).isPositive();
     }
@@ -62,7 +62,7 @@ class EarlyAdmissionTest {
     }
 
     private static boolean fails(long seed, SimOperator.Fault fault) {
-        Simulation simulation = Simulation.of(Settings.early(seed));
+        Simulation simulation = Simulation.of(Settings.withEarlyAdmission(seed));
         simulation.operator.fault = fault;
         try {
             simulation.run();
@@ -84,24 +84,24 @@ class EarlyAdmissionTest {
         nodes.client("holder", LONGEST, holder)
                 .contend(lock, Contender.FOREVER, results::add)
                 .start();
-        nodes.pass(ofSeconds(1));
+        nodes.advance(ofSeconds(1));
         holder.kill();
         IntStream.range(0, 3).forEach(node -> nodes.restart(node, ZERO));
         nodes.client("next", LONGEST, new VirtualProcess(nodes))
                 .contend(lock, Contender.FOREVER, results::add)
                 .start();
 
-        nodes.pass(ofSeconds(29));
+        nodes.advance(ofSeconds(29));
         assertThat(results).hasSize(isKept ? 1 : 2);
-        nodes.pass(ofSeconds(10));
+        nodes.advance(ofSeconds(10));
         assertThat(results).hasSize(2);
     }
 
     /** The guarantees name this limit. */
     @Test
     void afterTwoTotalLossesWallClocksMustAgreeWithinTheShortenedQuarantine() {
-        assertThat(TotalLosses.run(SafetyRules.DEFAULT, ZERO, ofSeconds(10))).isNull();
-        assertThat(TotalLosses.run(SafetyRules.DEFAULT, ZERO, ofSeconds(20))).startsWith("I4");
+        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(10))).isNull();
+        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(20))).startsWith("I4");
     }
 
     @ParameterizedTest
@@ -112,11 +112,11 @@ class EarlyAdmissionTest {
         nodes.restart(1, ofSeconds(secondIsDownFor));
         Redlock operator = nodes.operator(LONGEST, ofSeconds(bound));
         Instant lostAt = operator.wallTime();
-        nodes.pass(ofSeconds(2));
+        nodes.advance(ofSeconds(2));
         Instant expected = operator.quorumExpectedAt().orElseThrow();
 
         while (operator.nodeStatus().getFirst().state() != State.VOTING) {
-            nodes.pass(Duration.ofMillis(50));
+            nodes.advance(Duration.ofMillis(50));
         }
 
         assertThat(expected).isCloseTo(operator.wallTime(), within(1200, ChronoUnit.MILLIS));

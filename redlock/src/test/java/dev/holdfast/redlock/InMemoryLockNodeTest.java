@@ -28,6 +28,6 @@ class InMemoryLockNodeTest extends LockNodeContract {
 
     @Override
     protected void bar(String lock, String step) {
-        node.bar(lock, step);
+        node.runPauseStep(lock, step);
     }
 }

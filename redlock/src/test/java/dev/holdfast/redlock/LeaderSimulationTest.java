@@ -16,14 +16,14 @@ class LeaderSimulationTest {
     @Test
     void invariantsHoldInEverySchedule() throws InterruptedException, ExecutionException {
         Campaign campaign = Campaign.run(
-                Settings::leaders,
+                Settings::withElections,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(15, 400, 4000)),
+                Long.getLong("simulation.schedules", SampleSize.of(15, 400, 4000)),
                 2);
 
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-        assertThat(List.of(Count.RELEASES, Count.HANDOVERS, Count.LOST, Count.RESUMED, Count.RESUMED_HANDOVERS))
+        assertThat(List.of(Count.RELEASES, Count.HANDOVERS, Count.LEASES_LOST, Count.RESUMED, Count.RESUMED_HANDOVERS))
                 .allMatch(count -> campaign.statistics().get(count) > 0, "happens");
     }
 
@@ -33,7 +33,7 @@ class LeaderSimulationTest {
     void simulationFindsAFaultThatIsPlantedInTheElection(ElectionFault fault, Invariant broken)
             throws InterruptedException, ExecutionException {
         List<String> failures =
-                Campaign.run(seed -> Settings.leaders(seed, fault), 1, 10, 1).failures();
+                Campaign.run(seed -> Settings.withElections(seed, fault), 1, 10, 1).failures();
 
         System.out.println(fault + " is found in " + failures.size() + " of 10 schedules");
         assertThat(failures).isNotEmpty().allMatch(failure -> failure.startsWith(broken.toString()));
@@ -41,7 +41,7 @@ class LeaderSimulationTest {
 
     @Test
     void oneSchedule() {
-        Simulation simulation = Simulation.of(Settings.leaders(Long.getLong("simulation.seed", 1)));
+        Simulation simulation = Simulation.of(Settings.withElections(Long.getLong("simulation.seed", 1)));
         simulation.run();
         assertThat(simulation.statistics.get(Count.EVENTS)).isPositive();
     }

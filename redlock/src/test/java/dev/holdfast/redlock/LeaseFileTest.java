@@ -107,7 +107,7 @@ class LeaseFileTest {
     @ParameterizedTest
     @MethodSource("seeds")
     void fullFileLosesRecordsButKeepsNoOutdatedOne(long seed) {
-        directory.room = 8 << 10;
+        directory.maxFileBytes = 8 << 10;
         Random random = new Random(seed);
         for (int step = 0; step < STEPS; step++) {
             step(random);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -19,8 +19,8 @@ class LeaseRenewerTest {
 
     @BeforeEach
     void acquire() {
-        ask(nodes.client("holder", LEASE), Lock.named("payments", LEASE), Duration.ZERO);
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(20));
+        acquireAsync(nodes.client("holder", LEASE), Lock.named("payments", LEASE), Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(20));
         nodes.server(0).onCall(requests::addAll);
     }
 
@@ -28,7 +28,7 @@ class LeaseRenewerTest {
     void renewalThatHasTimedOutIsRepeated() {
         nodes.server(0).reachable(false);
 
-        nodes.pass(BEFORE_SECOND_ROUND);
+        nodes.advance(BEFORE_SECOND_ROUND);
 
         assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(3);
     }
@@ -37,7 +37,7 @@ class LeaseRenewerTest {
     void renewalWhoseReplyIsStillAwaitedIsNot() {
         nodes.delayRequests(true);
 
-        nodes.pass(BEFORE_SECOND_ROUND);
+        nodes.advance(BEFORE_SECOND_ROUND);
 
         assertThat(requests).filteredOn(Request.Renew.class::isInstance).hasSize(1);
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Lease.Departure;
@@ -27,8 +27,8 @@ class LeftoversTest {
     private final Redlock b = nodes.client("b", LEASE);
 
     private Acquisition tryOnce(Redlock client, Lock lock) {
-        CompletableFuture<Acquisition> result = ask(client, lock, Duration.ZERO);
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(10));
+        CompletableFuture<Acquisition> result = acquireAsync(client, lock, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(10));
         return result.getNow(new Acquisition.Cancelled());
     }
 
@@ -43,9 +43,9 @@ class LeftoversTest {
     private void releaseInOutage(Runnable release) {
         reachable(false);
         release.run();
-        nodes.pass(OUTAGE);
+        nodes.advance(OUTAGE);
         reachable(true);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
     }
 
     /** Returns the acquisition of an attempt that has failed, which a closed socket may still deliver. */
@@ -53,8 +53,8 @@ class LeftoversTest {
         List<Request> sent = new ArrayList<>();
         nodes.server(0).onCall(sent::addAll);
         reachable(false);
-        ask(a, KEY, Duration.ZERO);
-        nodes.pass(OUTAGE);
+        acquireAsync(a, KEY, Duration.ZERO);
+        nodes.advance(OUTAGE);
         reachable(true);
         return sent.stream()
                 .filter(Request.Acquire.class::isInstance)
@@ -76,9 +76,9 @@ class LeftoversTest {
     @Test
     void acquisitionThatArrivesAfterItsReleaseIsRemoved() {
         Request late = failedAttempt();
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
         deliver(late);
-        nodes.pass(Duration.ofSeconds(5));
+        nodes.advance(Duration.ofSeconds(5));
 
         assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.Acquired.class);
     }
@@ -86,7 +86,7 @@ class LeftoversTest {
     @Test
     void callThatMeetsOnlyItsOwnFailedAttemptGetsTheKey() {
         Request late = failedAttempt();
-        nodes.pass(OUTAGE);
+        nodes.advance(OUTAGE);
         deliver(late);
 
         assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.HeldByAnother.class);
@@ -96,15 +96,15 @@ class LeftoversTest {
     /** The entry of another process is on all nodes, and goes half a second after the call. */
     private CompletableFuture<Acquisition> callJustAfterAnOutage(Duration wait) {
         reachable(false);
-        ask(b, KEY, Duration.ZERO);
-        nodes.pass(SECOND);
+        acquireAsync(b, KEY, Duration.ZERO);
+        nodes.advance(SECOND);
         reachable(true);
         deliver(foreignAcquisition());
 
-        CompletableFuture<Acquisition> result = ask(b, KEY, wait);
-        nodes.pass(Duration.ofMillis(500));
+        CompletableFuture<Acquisition> result = acquireAsync(b, KEY, wait);
+        nodes.advance(Duration.ofMillis(500));
         deliver(foreignRelease());
-        nodes.pass(SECOND.multipliedBy(2));
+        nodes.advance(SECOND.multipliedBy(2));
         return result;
     }
 
@@ -126,10 +126,10 @@ class LeftoversTest {
         nodes.server(2).reachable(false);
         nodes.server(1).write(foreignAcquisition());
 
-        CompletableFuture<Acquisition> result = ask(b, KEY, Duration.ZERO);
-        nodes.pass(SECOND);
+        CompletableFuture<Acquisition> result = acquireAsync(b, KEY, Duration.ZERO);
+        nodes.advance(SECOND);
         nodes.server(1).write(foreignRelease());
-        nodes.pass(SECOND.multipliedBy(2));
+        nodes.advance(SECOND.multipliedBy(2));
 
         assertThat(result).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -138,8 +138,8 @@ class LeftoversTest {
     void heldKeyIsRefusedAtOnceWhileOneNodeFails() {
         nodes.server(2).reachable(false);
         acquire(KEY);
-        ask(b, KEY, Duration.ZERO);
-        nodes.pass(SECOND);
+        acquireAsync(b, KEY, Duration.ZERO);
+        nodes.advance(SECOND);
 
         assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.HeldByAnother.class);
     }
@@ -159,7 +159,7 @@ class LeftoversTest {
         releaseInOutage(() -> lease.releaseAndKeep(OUTAGE.plusMinutes(1)));
 
         assertThat(tryOnce(a, KEY)).isInstanceOf(Acquisition.Kept.class);
-        nodes.pass(Duration.ofMinutes(1));
+        nodes.advance(Duration.ofMinutes(1));
         assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.Acquired.class);
     }
 
@@ -169,10 +169,10 @@ class LeftoversTest {
         Lease lease = acquire(delayed);
         releaseInOutage(() -> lease.release("", Departure.VANISHED));
 
-        CompletableFuture<Acquisition> next = ask(b, delayed, Duration.ZERO);
-        nodes.pass(Duration.ofSeconds(4));
+        CompletableFuture<Acquisition> next = acquireAsync(b, delayed, Duration.ZERO);
+        nodes.advance(Duration.ofSeconds(4));
         assertThat(next).isNotDone();
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
         assertThat(next).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
 
@@ -183,17 +183,17 @@ class LeftoversTest {
                 .toList();
         nodes.server(2).reachable(false);
         leases.forEach(Lease::release);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         List<Request> sent = new ArrayList<>();
         nodes.server(2)
                 .onCall(call ->
                         call.stream().filter(Request.Release.class::isInstance).forEach(sent::add));
 
-        nodes.pass(Duration.ofSeconds(10));
+        nodes.advance(Duration.ofSeconds(10));
         assertThat(sent).hasSizeBetween(1, 20);
 
         nodes.server(2).reachable(true);
-        nodes.pass(OUTAGE);
+        nodes.advance(OUTAGE);
         assertThat(sent.stream()
                         .map(release -> ((Request.Release) release).attempt())
                         .distinct())

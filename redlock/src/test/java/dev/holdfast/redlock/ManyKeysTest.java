@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -29,7 +29,7 @@ class ManyKeysTest {
     private int requestsIn(Duration time) {
         List<Request> sent = new ArrayList<>();
         nodes.server(2).onCall(sent::addAll);
-        nodes.pass(time);
+        nodes.advance(time);
         return sent.size();
     }
 
@@ -40,20 +40,20 @@ class ManyKeysTest {
         List<Lease> leases = acquired(client, keys);
         nodes.server(2).reachable(false);
         leases.subList(0, 2900).forEach(Lease::release);
-        nodes.pass(VirtualNodes.ROUND_TRIP);
+        nodes.advance(VirtualNodes.ROUND_TRIP);
         nodes.server(1).reachable(false);
         leases.subList(2900, 3000).forEach(Lease::release);
-        nodes.pass(VirtualNodes.ROUND_TRIP);
+        nodes.advance(VirtualNodes.ROUND_TRIP);
         nodes.server(1).reachable(true);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
 
         assertThat(acquired(nodes.client("b", LEASE), keys.subList(2900, 3000))).hasSize(100);
     }
 
     private List<Lease> acquired(Redlock client, List<Lock> keys) {
         List<CompletableFuture<Acquisition>> asked =
-                keys.stream().map(key -> ask(client, key, Duration.ZERO)).toList();
-        nodes.pass(SECOND);
+                keys.stream().map(key -> acquireAsync(client, key, Duration.ZERO)).toList();
+        nodes.advance(SECOND);
         return asked.stream()
                 .map(CompletableFuture::join)
                 .filter(Acquisition.Acquired.class::isInstance)
@@ -65,13 +65,13 @@ class ManyKeysTest {
     @Test
     void lateWaiterAcquiresSoonAfterTheOthersHaveGivenUp() {
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
-        CompletableFuture<Acquisition> held = ask(nodes.client("holder", LEASE), lock, Duration.ZERO);
+        CompletableFuture<Acquisition> held = acquireAsync(nodes.client("holder", LEASE), lock, Duration.ZERO);
         queueUp(clients(100), lock, Duration.ofSeconds(5));
-        nodes.pass(SECOND);
-        CompletableFuture<Acquisition> late = ask(nodes.client("late", LEASE), lock, Contender.FOREVER);
-        nodes.pass(Duration.ofSeconds(5));
+        nodes.advance(SECOND);
+        CompletableFuture<Acquisition> late = acquireAsync(nodes.client("late", LEASE), lock, Contender.FOREVER);
+        nodes.advance(Duration.ofSeconds(5));
         ((Acquisition.Acquired) held.join()).lease().release();
-        nodes.pass(Duration.ofMillis(300));
+        nodes.advance(Duration.ofMillis(300));
 
         assertThat(late).isCompleted();
     }
@@ -87,8 +87,8 @@ class ManyKeysTest {
             }
         }
         Redlock client = nodes.client("a", LEASE);
-        keys.forEach(key -> ask(client, key, Duration.ZERO));
-        nodes.pass(LEASE.plusSeconds(1));
+        keys.forEach(key -> acquireAsync(client, key, Duration.ZERO));
+        nodes.advance(LEASE.plusSeconds(1));
 
         assertThat(acquired(client, keys)).hasSize(2000);
     }
@@ -97,11 +97,11 @@ class ManyKeysTest {
     @Test
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
-        ask(nodes.client("holder", LEASE), lock, Duration.ZERO);
+        acquireAsync(nodes.client("holder", LEASE), lock, Duration.ZERO);
         List<Redlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_AT_FRONT);
         int idle = requestsIn(LEASE);
         queueUp(clients, lock, Contender.FOREVER);
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         // Each of the first waiters polls about eight times in this time.
         assertThat(requestsIn(LEASE) - idle).isLessThan(500 * 4);
@@ -115,6 +115,6 @@ class ManyKeysTest {
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
-        clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> ask(client, lock, wait)));
+        clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> acquireAsync(client, lock, wait)));
     }
 }

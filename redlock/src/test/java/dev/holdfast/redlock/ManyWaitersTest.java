@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -40,12 +40,12 @@ class ManyWaitersTest {
                 .toList();
         Lease first = held(own, "holder");
         List<CompletableFuture<Void>> served = IntStream.range(0, waiters)
-                .mapToObj(i -> ask(clients.get(i % processes), KEY, Contender.FOREVER)
+                .mapToObj(i -> acquireAsync(clients.get(i % processes), KEY, Contender.FOREVER)
                         .thenAccept(result -> lease(result).release()))
                 .toList();
-        own.pass(MOMENT);
+        own.advance(MOMENT);
         first.release();
-        own.pass(Duration.ofMillis(10L * waiters));
+        own.advance(Duration.ofMillis(10L * waiters));
         assertThat(served).allMatch(CompletableFuture::isDone);
         return own.requests() + own.notifications() + own.waitersCounted();
     }
@@ -59,14 +59,14 @@ class ManyWaitersTest {
             int number = i;
             // Thirty of one process, thirty of another, and then all in turn.
             Redlock client = clients.get(i < 60 ? i / 30 : i % 3);
-            ask(client, KEY, Contender.FOREVER).thenAccept(result -> {
+            acquireAsync(client, KEY, Contender.FOREVER).thenAccept(result -> {
                 served.add(number);
-                nodes.after(MOMENT.toNanos(), lease(result)::release);
+                nodes.schedule(MOMENT.toNanos(), lease(result)::release);
             });
-            nodes.pass(MOMENT);
+            nodes.advance(MOMENT);
         }
         first.release();
-        nodes.pass(SECOND.multipliedBy(2));
+        nodes.advance(SECOND.multipliedBy(2));
 
         assertThat(served).hasSize(120).isSorted();
     }
@@ -75,14 +75,14 @@ class ManyWaitersTest {
     @Test
     void waitersThatGiveUpOneAfterTheOtherTakeOverFromACrashedHolder() {
         Redlock holder = nodes.client("holder", LEASE);
-        ask(holder, KEY, Duration.ZERO);
+        acquireAsync(holder, KEY, Duration.ZERO);
         Redlock client = nodes.client("a", LEASE);
         List<CompletableFuture<Acquisition>> asked = IntStream.rangeClosed(1, 300)
-                .mapToObj(i -> ask(client, KEY, Duration.ofMillis(100L * i)))
+                .mapToObj(i -> acquireAsync(client, KEY, Duration.ofMillis(100L * i)))
                 .toList();
-        nodes.pass(LEASE.dividedBy(2));
+        nodes.advance(LEASE.dividedBy(2));
         holder.close();
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(asked)
                 .filteredOn(CompletableFuture::isDone)
@@ -92,21 +92,21 @@ class ManyWaitersTest {
     @Test
     void lastWaiterKnowsThePresentHolder() {
         Lease first = held(nodes, "first");
-        ask(nodes.client("second", LEASE), KEY, Contender.FOREVER);
-        nodes.pass(MOMENT);
+        acquireAsync(nodes.client("second", LEASE), KEY, Contender.FOREVER);
+        nodes.advance(MOMENT);
         Redlock client = nodes.client("a", LEASE);
-        IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
+        IntStream.range(0, 20).forEach(_ -> acquireAsync(client, KEY, Contender.FOREVER));
         CompletableFuture<Acquisition> result = new CompletableFuture<>();
         Contender last = client.contend(KEY, SECOND, result::complete);
         last.start();
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
         assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("first");
 
         first.release();
-        nodes.pass(SECOND.dividedBy(2));
+        nodes.advance(SECOND.dividedBy(2));
         assertThat(last.holder()).map(Acquisition.Holder::pod).hasValue("second");
 
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         assertThat(result)
                 .isCompletedWithValueMatching(refusal -> refusal instanceof Acquisition.HeldByAnother held
                         && held.holder().pod().equals("second"));
@@ -116,12 +116,12 @@ class ManyWaitersTest {
     void waitersForAVanishedHolderAllNoticeItsNextRenewal() {
         held(nodes, "holder");
         Redlock client = nodes.client("a", LEASE);
-        IntStream.range(0, 20).forEach(_ -> ask(client, KEY, Contender.FOREVER));
+        IntStream.range(0, 20).forEach(_ -> acquireAsync(client, KEY, Contender.FOREVER));
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         // Half of them come just before the renewal, which is due after a third of the lease.
         for (Duration pause : List.of(LEASE.dividedBy(3).minusMillis(10), Duration.ofMillis(200))) {
-            IntStream.range(0, 50).forEach(_ -> asked.add(ask(client, KEY, Contender.WHILE_VANISHED)));
-            nodes.pass(pause);
+            IntStream.range(0, 50).forEach(_ -> asked.add(acquireAsync(client, KEY, Contender.WHILE_VANISHED)));
+            nodes.advance(pause);
         }
 
         assertThat(asked).allMatch(result -> result.getNow(null) instanceof Acquisition.HeldByAnother);
@@ -144,7 +144,7 @@ class ManyWaitersTest {
         List<Duration> waits = List.of(Contender.FOREVER, Contender.FOREVER, Contender.WHILE_VANISHED, SECOND, MOMENT);
         for (int i = 0; i < 150; i++) {
             CompletableFuture<Acquisition> result =
-                    ask(clients.get(random.nextInt(3)), KEY, waits.get(random.nextInt(waits.size())));
+                    acquireAsync(clients.get(random.nextInt(3)), KEY, waits.get(random.nextInt(waits.size())));
             asked.add(result);
             checks.add(result.handle((acquisition, _) -> acquisition).thenAccept(acquisition -> {
                 if (acquisition instanceof Acquisition.Acquired(var lease)) {
@@ -152,7 +152,7 @@ class ManyWaitersTest {
                             .noneMatch(Lease::isHeld)
                             .allMatch(old -> old.fencingToken() < lease.fencingToken());
                     leases.add(lease);
-                    nodes.after(random.nextLong(SECOND.toNanos() / 3), lease::release);
+                    nodes.schedule(random.nextLong(SECOND.toNanos() / 3), lease::release);
                 }
             }));
             if (random.nextInt(5) == 0) {
@@ -164,18 +164,18 @@ class ManyWaitersTest {
             if (i == 100) {
                 clients.getLast().close();
             }
-            nodes.pass(Duration.ofNanos(random.nextLong(50_000_000)));
+            nodes.advance(Duration.ofNanos(random.nextLong(50_000_000)));
         }
         IntStream.range(0, 3).forEach(node -> nodes.server(node).reachable(true));
-        nodes.pass(LEASE.multipliedBy(6));
+        nodes.advance(LEASE.multipliedBy(6));
 
         assertThat(checks).allSatisfy(check -> assertThat(check).isCompleted());
         assertThat(leases).hasSizeGreaterThan(15);
     }
 
     private static Lease held(VirtualNodes on, String holder) {
-        CompletableFuture<Acquisition> result = ask(on.client(holder, LEASE), KEY, Duration.ZERO);
-        on.pass(MOMENT);
+        CompletableFuture<Acquisition> result = acquireAsync(on.client(holder, LEASE), KEY, Duration.ZERO);
+        on.advance(MOMENT);
         return lease(result.join());
     }
 

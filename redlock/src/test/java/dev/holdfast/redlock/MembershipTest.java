@@ -14,16 +14,16 @@ class MembershipTest {
     private static final List<String> FRA = List.of("fra", "dub");
     private static final List<String> DUB = List.of("dub", "fra");
 
-    private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.ALL);
+    private final FakeExternalNodes nodes = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.DEFAULT);
 
     @Test
     void newSetStartsAfterTwoLongestLeases() {
         Client client = nodes.client("a", nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer());
 
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         assertThat(client.holds()).isFalse();
 
-        nodes.pass(0.25);
+        nodes.advanceLeases(0.25);
         assertThat(client.holds()).isTrue();
     }
 
@@ -31,11 +31,11 @@ class MembershipTest {
     void holderKeepsItsLeaseWhileEachNodeRestartsInTurn() {
         NodeState[] servers = votingServers(3);
         Client holder = nodes.client("a", servers);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
 
         for (NodeState server : servers) {
             server.wipe();
-            nodes.pass(1.5);
+            nodes.advanceLeases(1.5);
             assertThat(server.isAdmitted()).isTrue();
         }
 
@@ -48,10 +48,10 @@ class MembershipTest {
         NodeState[] servers = votingServers(3);
         Client holder = nodes.client("a", servers);
         holder.cutOff.add(servers[1]);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
 
         nodes.client("b", servers[0], servers[1], nodes.emptyServer());
-        nodes.pass(0.4);
+        nodes.advanceLeases(0.4);
 
         assertThat(holder.holds()).isFalse();
         assertThat(holder.ends).isOne();
@@ -63,9 +63,9 @@ class MembershipTest {
         Client holder = clientWhoseLastNodeMissedAReplacementOfTheFirst(servers);
 
         holder.cutOff.clear();
-        nodes.pass(0.5);
+        nodes.advanceLeases(0.5);
         holder.cutOff.addAll(List.of(servers[1], servers[2]));
-        nodes.pass(2);
+        nodes.advanceLeases(2);
 
         assertThat(holder.holds()).isTrue();
         assertThat(holder.ends).isZero();
@@ -78,12 +78,12 @@ class MembershipTest {
 
         servers[1].wipe();
         servers[2].wipe();
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         client.cutOff.clear();
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         assertThat(client.holds()).isFalse();
 
-        nodes.pass(3);
+        nodes.advanceLeases(3);
         assertThat(client.holds()).isTrue();
         assertThat(servers).allMatch(NodeState::isAdmitted);
     }
@@ -97,12 +97,12 @@ class MembershipTest {
         servers[1].beginGeneration(servers[1].generation(), true);
         servers[1].restart("restarted");
         // Requests to readmit this node go astray, until shortly after the node that missed the admission has returned.
-        holder.votesAt[1] = nodes.emptyServer();
-        nodes.pass(0.1);
+        holder.voteTargets[1] = nodes.emptyServer();
+        nodes.advanceLeases(0.1);
         holder.cutOff.clear();
-        nodes.pass(0.01);
-        holder.votesAt[1] = servers[1];
-        nodes.pass(0.5);
+        nodes.advanceLeases(0.01);
+        holder.voteTargets[1] = servers[1];
+        nodes.advanceLeases(0.5);
 
         assertThat(servers).allMatch(NodeState::isAdmitted);
         assertThat(servers[0].generation()).isEqualTo(generation);
@@ -112,30 +112,30 @@ class MembershipTest {
     @Test
     void changesOnANodeWithoutAVoteAreIgnored() {
         Client client = nodes.client("a", nodes.emptyServer(), nodes.votingServer(), nodes.votingServer());
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         AtomicInteger changes = new AtomicInteger();
         client.watch(changes::incrementAndGet);
-        nodes.pass(0.01);
+        nodes.advanceLeases(0.01);
 
         client.publish(0);
-        nodes.pass(0.01);
+        nodes.advanceLeases(0.01);
         assertThat(changes).hasValue(0);
 
         client.publish(1);
-        nodes.pass(0.01);
+        nodes.advanceLeases(0.01);
         assertThat(changes).hasValue(1);
     }
 
     @Test
     void setWaitsForEveryClusterUntilTheMissingOneIsRemoved() {
         Client fra = nodes.client("a.fra", FRA, emptyServers());
-        nodes.pass(5);
+        nodes.advanceLeases(5);
         assertThat(fra.holds()).isFalse();
 
         fra.shareWith("fra");
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         assertThat(fra.holds()).isFalse();
-        nodes.pass(0.25);
+        nodes.advanceLeases(0.25);
         assertThat(fra.holds()).isTrue();
     }
 
@@ -144,11 +144,11 @@ class MembershipTest {
         NodeState[] servers = emptyServers();
         Client fra = nodes.client("a.fra", FRA, servers);
         Client dub = nodes.client("a.dub", DUB, servers);
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         dub.crash();
 
         fra.shareWith("fra");
-        nodes.pass(0.75);
+        nodes.advanceLeases(0.75);
 
         assertThat(fra.holds()).isTrue();
     }
@@ -157,11 +157,11 @@ class MembershipTest {
     void holderKeepsItsLeaseAndNodesReturnWhileAnAddedClusterIsMissing() {
         NodeState[] servers = emptyServers();
         Client fra = nodes.client("a.fra", List.of("fra"), servers);
-        nodes.pass(2.25);
+        nodes.advanceLeases(2.25);
 
         fra.shareWith("fra", "dub");
         servers[0].wipe();
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
 
         assertThat(servers[0].isAdmitted()).isTrue();
         assertThat(fra.holds()).isTrue();
@@ -173,30 +173,30 @@ class MembershipTest {
         NodeState[] servers = emptyServers();
         Client fra = nodes.client("a.fra", FRA, servers);
         Client dub = nodes.client("a.dub", DUB, servers);
-        nodes.pass(2.5);
+        nodes.advanceLeases(2.5);
         Client lost = fra.holds() ? fra : dub;
         Client standby = fra.holds() ? dub : fra;
         assertThat(lost.holds()).isTrue();
 
         lost.cutOff.addAll(List.of(servers[1], servers[2]));
         standby.cutOff.add(servers[0]);
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         assertThat(standby.holds()).isTrue();
 
         List.of(lost, standby).forEach(client -> client.cutOff.clear());
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         assertThat(standby.holds()).isTrue();
         assertThat(standby.ends).isZero();
-        assertThat(nodes.twoHolders()).isEmpty();
+        assertThat(nodes.exclusionViolation()).isEmpty();
     }
 
     /** The client holds the lock, and is still cut off from that node. */
     private Client clientWhoseLastNodeMissedAReplacementOfTheFirst(NodeState[] servers) {
         Client client = nodes.client("a", servers);
-        nodes.pass(2.5);
+        nodes.advanceLeases(2.5);
         client.cutOff.add(servers[servers.length - 1]);
         servers[0].wipe();
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         return client;
     }
 

@@ -22,7 +22,7 @@ class MutationTest {
 
     private static final int MOST_SCHEDULES = Integer.getInteger("mutation.schedules", 300);
     /** The harm of a broken rule is only printed, and its search takes ten times as long as the search for the violation. */
-    private static final int MOST_FOR_HARM = Integer.getInteger("mutation.schedules", Extent.of(10, 300));
+    private static final int MOST_FOR_HARM = Integer.getInteger("mutation.schedules", SampleSize.of(10, 300));
 
     private static final int THREADS = 2;
 
@@ -64,7 +64,7 @@ class MutationTest {
         int schedules = 0;
         for (long seed = 1; schedules < MOST_SCHEDULES; seed++) {
             Settings settings = mutant.settings(seed);
-            if (mutant.needs(settings)) {
+            if (mutant.isLikelyRevealedBy(settings)) {
                 schedules++;
                 Simulation broken =
                         new Simulation(settings, mutant.client(), mutant.node().apply(settings));
@@ -75,7 +75,7 @@ class MutationTest {
                             .as("seed %d with all rules", seed)
                             .isEmpty();
                     return new Finding(
-                            mutant, at(schedules, seed), violation, settings.isMistaken() ? "the same" : harm(mutant));
+                            mutant, at(schedules, seed), violation, settings.isMisconfigured() ? "the same" : harm(mutant));
                 }
             }
         }
@@ -91,11 +91,11 @@ class MutationTest {
         int schedules = 0;
         for (long seed = 1; schedules < MOST_FOR_HARM; seed++) {
             Settings settings = mutant.settings(seed);
-            if (mutant.needs(settings)) {
+            if (mutant.isLikelyRevealedBy(settings)) {
                 schedules++;
                 Simulation broken =
                         new Simulation(settings, mutant.client(), mutant.node().apply(settings));
-                broken.onlyOutcomes = true;
+                broken.checksOnlyOutcomes = true;
                 String violation = violation(broken);
                 if (!violation.isEmpty()) {
                     return violation + ", " + at(schedules, seed);
@@ -107,7 +107,7 @@ class MutationTest {
 
     private static Finding targeted(Mutant mutant) {
         Settings settings = Settings.of(1);
-        String unbroken = TargetedSchedules.run(mutant.rule(), SafetyRules.DEFAULT, NodeRules.ALL);
+        String unbroken = TargetedSchedules.run(mutant.rule(), SafetyRules.DEFAULT, NodeRules.DEFAULT);
         assertThat(unbroken).as("%s, with all rules", mutant.rule()).isNull();
         NodeRules nodeRules = mutant.node().apply(settings);
         String broken = TargetedSchedules.run(mutant.rule(), mutant.client().apply(settings), nodeRules);
@@ -119,7 +119,7 @@ class MutationTest {
             simulation.run();
             return "";
         } catch (Violation violation) {
-            return violation.brief();
+            return violation.shortMessage();
         }
     }
 

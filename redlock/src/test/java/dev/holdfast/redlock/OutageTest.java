@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -25,12 +25,12 @@ class OutageTest {
     void waiterAcquiresWithinASecondOnceAQuorumIsReachable() {
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("a", LEASE), LOCK, Contender.FOREVER);
-        nodes.pass(Duration.ofSeconds(90));
+        CompletableFuture<Acquisition> waiting = acquireAsync(nodes.client("a", LEASE), LOCK, Contender.FOREVER);
+        nodes.advance(Duration.ofSeconds(90));
         assertThat(waiting).isNotDone();
 
         nodes.server(0).reachable(true);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
 
         assertThat(waiting).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -39,17 +39,17 @@ class OutageTest {
     @Test
     void leaseOfAClosedEngineBlocksTheLock() {
         Redlock closed = nodes.client("a", LEASE);
-        ask(closed, LOCK, Duration.ZERO);
-        nodes.pass(SECOND);
+        acquireAsync(closed, LOCK, Duration.ZERO);
+        nodes.advance(SECOND);
 
         Engine engine = closed.contenderContext().engine;
         engine.run(() -> {
             engine.send(0, new Request.Observe(LOCK.name(), "", 0), _ -> {});
             closed.close();
         });
-        nodes.pass(SECOND);
-        CompletableFuture<Acquisition> next = ask(nodes.client("b", LEASE), LOCK, Duration.ZERO);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
+        CompletableFuture<Acquisition> next = acquireAsync(nodes.client("b", LEASE), LOCK, Duration.ZERO);
+        nodes.advance(SECOND);
 
         assertThat(next).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -63,19 +63,19 @@ class OutageTest {
                             LOCK.name(), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NOTHING, "", 5));
         }
         Redlock client = nodes.client("a", LEASE);
-        CompletableFuture<Acquisition> waiting = ask(client, LOCK, Contender.FOREVER);
-        nodes.pass(SECOND);
+        CompletableFuture<Acquisition> waiting = acquireAsync(client, LOCK, Contender.FOREVER);
+        nodes.advance(SECOND);
         for (int slot = 0; slot < 3; slot++) {
             nodes.server(slot).forgetAll();
         }
         while (client.nodeStatus().stream().anyMatch(node -> node.state() == NodeStatus.State.VOTING)) {
-            nodes.pass(Duration.ofMillis(100));
+            nodes.advance(Duration.ofMillis(100));
         }
         Duration quarantine = LEASE.multipliedBy(105).dividedBy(100);
 
-        nodes.pass(quarantine.minusMillis(200));
+        nodes.advance(quarantine.minusMillis(200));
         assertThat(waiting).isNotDone();
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
 
         assertThat(waiting).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -85,11 +85,11 @@ class OutageTest {
         VirtualNodes world = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(world);
         Duration lease = Duration.ofSeconds(2);
-        var result = Asking.ask(world.client("a", lease, process), Lock.key("k", lease), Duration.ZERO);
+        var result = AsyncAcquire.acquireAsync(world.client("a", lease, process), Lock.key("k", lease), Duration.ZERO);
 
-        process.freeze(true);
-        world.pass(Duration.ofMillis(1200));
-        process.freeze(false);
+        process.setFrozen(true);
+        world.advance(Duration.ofMillis(1200));
+        process.setFrozen(false);
 
         assertThat(result.resultNow())
                 .isInstanceOf(Acquisition.NoQuorum.class)
@@ -105,17 +105,17 @@ class OutageTest {
         List<VirtualProcess> byRank = List.of(new VirtualProcess(world), new VirtualProcess(world));
         for (VirtualProcess process : byRank) {
             int rank = byRank.indexOf(process);
-            process.cutOff(true);
+            process.setCutOff(true);
             Contender contender = world.client("p" + rank, lease, process)
                     .contend(Lock.named("l", lease), Contender.FOREVER, _ -> holders.add(rank));
             contender.stand(Standing.WORKS, rank);
             contender.start();
         }
-        world.pass(lease);
+        world.advance(lease);
 
         for (VirtualProcess process : byRank.reversed()) {
-            process.cutOff(false);
-            world.pass(Duration.ofSeconds(1));
+            process.setCutOff(false);
+            world.advance(Duration.ofSeconds(1));
         }
 
         assertThat(holders).containsExactly(0);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -24,21 +24,21 @@ class OverdueHolderTest {
 
     /** Renews as a client of the sidecar does, in addition to the engine's own renewals. */
     private Lease holdFor(int seconds) {
-        CompletableFuture<Acquisition> asked = ask(holder, LOCK, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> asked = acquireAsync(holder, LOCK, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         Lease lease = ((Acquisition.Acquired) asked.join()).lease();
         for (int second = 0; second < seconds; second++) {
-            nodes.pass(Duration.ofSeconds(1));
+            nodes.advance(Duration.ofSeconds(1));
             lease.renew(LEASE);
         }
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
         return lease;
     }
 
     private CompletableFuture<Acquisition> tryWithSkew(int seconds) {
         VirtualProcess process = new VirtualProcess(nodes);
         process.advanceWallClock(Duration.ofSeconds(seconds));
-        return ask(nodes.client("caller" + seconds, LEASE, process), LOCK, Contender.WHILE_OVERDUE);
+        return acquireAsync(nodes.client("caller" + seconds, LEASE, process), LOCK, Contender.WHILE_OVERDUE);
     }
 
     @ParameterizedTest
@@ -47,7 +47,7 @@ class OverdueHolderTest {
         holdFor(100);
 
         CompletableFuture<Acquisition> asked = tryWithSkew(skew);
-        nodes.pass(VirtualNodes.ROUND_TRIP);
+        nodes.advance(VirtualNodes.ROUND_TRIP);
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -58,9 +58,9 @@ class OverdueHolderTest {
         for (int round = 0; round < 60; round++) {
             Lease lease = holdFor(random.nextInt(5));
             CompletableFuture<Acquisition> asked = tryWithSkew(random.nextInt(-60, 60));
-            nodes.pass(Duration.ofMillis(random.nextInt(1 << random.nextInt(13))));
+            nodes.advance(Duration.ofMillis(random.nextInt(1 << random.nextInt(13))));
             lease.release();
-            nodes.pass(ROUND_TRIPS);
+            nodes.advance(ROUND_TRIPS);
 
             assertThat(asked)
                     .as("round " + round)
@@ -73,10 +73,10 @@ class OverdueHolderTest {
     void callerGetsTheLockOfACrashedHolder(int skew) {
         holdFor(100);
         holder.close();
-        nodes.pass(LEASE.plusSeconds(1));
+        nodes.advance(LEASE.plusSeconds(1));
 
         CompletableFuture<Acquisition> asked = tryWithSkew(skew);
-        nodes.pass(LEASE.plus(ROUND_TRIPS));
+        nodes.advance(LEASE.plus(ROUND_TRIPS));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }
@@ -85,11 +85,11 @@ class OverdueHolderTest {
     void oneOfSeveralCallersSucceedsACrashedHolder() {
         holdFor(1);
         holder.close();
-        nodes.pass(LEASE.multipliedBy(2));
+        nodes.advance(LEASE.multipliedBy(2));
 
         List<CompletableFuture<Acquisition>> asked =
                 IntStream.range(0, 3).mapToObj(this::tryWithSkew).toList();
-        nodes.pass(LEASE.plusSeconds(1));
+        nodes.advance(LEASE.plusSeconds(1));
 
         assertThat(asked).allMatch(CompletableFuture::isDone);
         assertThat(asked.stream().map(CompletableFuture::join).filter(Acquisition.Acquired.class::isInstance))
@@ -105,7 +105,7 @@ class OverdueHolderTest {
         nodes.server(1).write(rival);
         CompletableFuture<Acquisition> asked = tryWithSkew(0);
 
-        nodes.pass(LEASE.plusSeconds(3));
+        nodes.advance(LEASE.plusSeconds(3));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.LeaseEvent.Ending;
@@ -25,8 +25,8 @@ class PromiseTest {
 
     private Lease acquire(Optional<Duration> maxHold) {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, maxHold, true);
-        CompletableFuture<Acquisition> acquisition = ask(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> acquisition = acquireAsync(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
+        nodes.advance(ROUND_TRIPS);
         return acquired(acquisition);
     }
 
@@ -38,19 +38,19 @@ class PromiseTest {
     @Test
     void noPromiseReachesBeyondTheAnnouncedEnd() {
         Redlock client = nodes.client("a", LEASE);
-        CompletableFuture<Acquisition> acquisition = ask(client, Lock.named("payments", LEASE), Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> acquisition = acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         Lease lease = acquired(acquisition);
 
         client.promiseNoMoreThan(Duration.ofSeconds(40));
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
-        nodes.pass(Duration.ofSeconds(37));
+        nodes.advance(Duration.ofSeconds(37));
         client.promiseNoMoreThan(Duration.ofSeconds(40));
         assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(3));
         CompletableFuture<Void> kept = lease.stopPromising();
-        nodes.pass(Duration.ofSeconds(3).minus(ROUND_TRIPS));
+        nodes.advance(Duration.ofSeconds(3).minus(ROUND_TRIPS));
         assertThat(kept).isNotDone();
-        nodes.pass(ROUND_TRIPS.multipliedBy(2));
+        nodes.advance(ROUND_TRIPS.multipliedBy(2));
 
         assertThat(kept).isDone();
         assertThat(lease.isHeld()).isTrue();
@@ -62,10 +62,10 @@ class PromiseTest {
 
         assertThat(lease.promise()).isPositive().isEqualTo(lease.validFor());
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
-        nodes.pass(Duration.ofSeconds(55));
+        nodes.advance(Duration.ofSeconds(55));
         assertThat(lease.promise()).isBetween(Duration.ofSeconds(4), Duration.ofSeconds(5));
         assertThat(lease.validFor()).isGreaterThan(Duration.ofSeconds(10));
-        nodes.pass(Duration.ofSeconds(5));
+        nodes.advance(Duration.ofSeconds(5));
         assertThat(lease.isHeld()).isTrue();
         assertThat(lease.promise()).isZero();
     }
@@ -74,7 +74,7 @@ class PromiseTest {
     void handoverWaitsForTheLastPromiseButNotForLaterRequests() {
         Lease lease = acquire(Optional.empty());
         lease.promise(Duration.ofSeconds(10));
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         lease.promise(Duration.ofSeconds(2));
 
         CompletableFuture<Void> kept = lease.stopPromising();
@@ -83,7 +83,7 @@ class PromiseTest {
         for (int left = 9; left > 0; left--) {
             assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(left));
             assertThat(kept).isNotDone();
-            nodes.pass(SECOND);
+            nodes.advance(SECOND);
         }
         assertThat(kept).isCompleted();
         assertThat(lease.promise()).isZero();
@@ -99,10 +99,10 @@ class PromiseTest {
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
-        nodes.pass(LEASE.minusMillis(10));
+        nodes.advance(LEASE.minusMillis(10));
         assertThat(kept).isNotDone();
         assertThat(lease.isHeld()).isTrue();
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         assertThat(kept).isCompleted();
         assertThat(lease.promiseAll(LEASE)).isFalse();
     }
@@ -121,13 +121,13 @@ class PromiseTest {
         Lease lease = acquire(Optional.of(Duration.ofMinutes(1)));
         lease.promise();
         lease.limit(Optional.of(SECOND));
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
         assertThat(events).hasSize(1).first().isInstanceOf(LeaseEvent.Overdue.class);
         assertThat(lease.promise()).isZero();
 
         CompletableFuture<Void> kept = lease.stopPromising();
         assertThat(kept).isNotDone();
-        nodes.pass(LEASE.multipliedBy(3));
+        nodes.advance(LEASE.multipliedBy(3));
         assertThat(kept).isCompleted();
         lease.release();
 
@@ -143,14 +143,14 @@ class PromiseTest {
         assertThat(untilRelease).isNotDone();
         released.release();
         assertThat(untilRelease).isCompleted();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         Lease lost = acquire(Optional.empty());
         lost.promise();
         CompletableFuture<Void> untilLoss = lost.stopPromising();
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
         assertThat(untilLoss).isCompleted();
         assertThat(lost.ended()).isCompletedWithValue(Ending.LOST);
     }
@@ -160,15 +160,15 @@ class PromiseTest {
     void nextHolderFollowsAnAnnouncedEndWithoutARelease(int promised, int killedIn, int free) {
         FakePod pod = new FakePod(nodes, LEASE, SafetyRules.DEFAULT);
         Lock lock = Lock.named("payments", LEASE);
-        pod.hold(lock).promise(Duration.ofSeconds(promised));
-        CompletableFuture<Acquisition> next = ask(nodes.client("b", LEASE), lock, Contender.FOREVER);
+        pod.acquireAndSave(lock).promise(Duration.ofSeconds(promised));
+        CompletableFuture<Acquisition> next = acquireAsync(nodes.client("b", LEASE), lock, Contender.FOREVER);
 
         pod.redlock.expireAfter(Duration.ofSeconds(killedIn));
         pod.kill();
 
-        nodes.pass(Duration.ofSeconds(free));
+        nodes.advance(Duration.ofSeconds(free));
         assertThat(next).isNotDone();
-        nodes.pass(Duration.ofMillis(1500));
+        nodes.advance(Duration.ofMillis(1500));
         assertThat(next).isDone();
     }
 
@@ -176,11 +176,11 @@ class PromiseTest {
     void announcedEndIsNoRiskAndLeavesTimeForARelease() {
         Redlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> acquisition =
-                ask(client, Lock.named("payments", LEASE), Duration.ZERO, events::add);
-        nodes.pass(ROUND_TRIPS);
+                acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO, events::add);
+        nodes.advance(ROUND_TRIPS);
 
         client.expireAfter(LEASE.multipliedBy(2));
-        nodes.pass(LEASE.multipliedBy(2));
+        nodes.advance(LEASE.multipliedBy(2));
         assertThat(acquired(acquisition).promiseAll(SECOND)).isFalse();
         acquired(acquisition).release();
 

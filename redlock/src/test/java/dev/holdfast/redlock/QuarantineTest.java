@@ -27,10 +27,10 @@ class QuarantineTest {
 
     @Test
     void votingNodesArePolledRarely() {
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         nodes.forEach(node -> node.statusRequests = 0);
 
-        time.pass(Duration.ofSeconds(40));
+        time.advance(Duration.ofSeconds(40));
 
         assertThat(nodes).allSatisfy(node -> assertThat(node.statusRequests).isBetween(8, 12));
     }
@@ -38,10 +38,10 @@ class QuarantineTest {
     @Test
     void onlyNodesWithoutAVoteArePolledEverySecond() {
         nodes.get(2).status = NO_VOTE;
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         nodes.forEach(node -> node.statusRequests = 0);
 
-        time.pass(Duration.ofSeconds(40));
+        time.advance(Duration.ofSeconds(40));
 
         assertThat(nodes.get(2).statusRequests).isBetween(35, 46);
         assertThat(nodes.subList(0, 2))
@@ -50,7 +50,7 @@ class QuarantineTest {
 
     @Test
     void replyWithoutAVoteTriggersAPoll() {
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         FakeNode node = nodes.get(1);
         node.status = NO_VOTE;
         node.onLock = NO_VOTE;
@@ -63,7 +63,7 @@ class QuarantineTest {
 
     @Test
     void lostConnectionTriggersPollsUntilTheNodeVotes() {
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         FakeNode node = nodes.get(1);
         node.status = new Reply.Unreachable("connection refused");
 
@@ -71,7 +71,7 @@ class QuarantineTest {
         assertThat(redlock.nodeStatus().get(1).state()).isEqualTo(State.UNREACHABLE);
 
         node.status = VOTES;
-        time.pass(Duration.ofMillis(1200));
+        time.advance(Duration.ofMillis(1200));
         assertThat(redlock.nodeStatus().get(1).state()).isEqualTo(State.VOTING);
     }
 
@@ -79,7 +79,7 @@ class QuarantineTest {
     void noNodeIsPolledBeforeTheEngineStarts() {
         List<FakeNode> others = Stream.generate(FakeNode::new).limit(3).toList();
         Redlock later = open(others);
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         assertThat(others).allSatisfy(node -> assertThat(node.statusRequests).isZero());
         assertThat(later.nodeStatus())
                 .allSatisfy(status -> assertThat(status.state()).isEqualTo(State.UNREACHABLE));
@@ -96,7 +96,7 @@ class QuarantineTest {
         nodes.forEach(node -> node.statusRequests = 0);
 
         nodes.getFirst().lost.run();
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
 
         assertThat(nodes).allSatisfy(node -> assertThat(node.statusRequests).isZero());
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -63,8 +63,8 @@ class RequestBatcherTest {
     /** Asks at random moments, which are spread over about one period. */
     private void askScattered(Redlock client, List<Lock> locks, Duration wait) {
         for (Lock lock : locks) {
-            ask(client, lock, wait);
-            nodes.pass(Duration.ofNanos(random.nextLong(2 * PERIOD.toNanos() / locks.size())));
+            acquireAsync(client, lock, wait);
+            nodes.advance(Duration.ofNanos(random.nextLong(2 * PERIOD.toNanos() / locks.size())));
         }
     }
 
@@ -77,7 +77,7 @@ class RequestBatcherTest {
     /** How many such requests each call in this time has, without the calls that have none. */
     private List<Long> callsIn(Duration time, Predicate<Request> kind) {
         calls.clear();
-        nodes.pass(time);
+        nodes.advance(time);
         return calls.stream()
                 .map(call -> call.stream().filter(kind).count())
                 .filter(count -> count > 0)
@@ -103,7 +103,7 @@ class RequestBatcherTest {
     @Test
     void scatteredLeasesRenewInAFewCalls() {
         askScattered(process, locks("held", 200), Duration.ZERO);
-        nodes.pass(PERIOD.multipliedBy(2));
+        nodes.advance(PERIOD.multipliedBy(2));
 
         List<Long> renewals = callsIn(PERIOD, renewalOf("held"));
 
@@ -116,7 +116,7 @@ class RequestBatcherTest {
         waitForLocksOfAnother(1);
         askScattered(process, oddLocks(), Duration.ZERO);
         askScattered(process, locks("held", 60), Duration.ZERO);
-        nodes.pass(PERIOD.multipliedBy(30));
+        nodes.advance(PERIOD.multipliedBy(30));
 
         assertThat(callsIn(PERIOD, renewalOf("held"))).hasSizeBetween(1, 6);
     }
@@ -124,7 +124,7 @@ class RequestBatcherTest {
     @Test
     void scatteredWaitersPollInAFewCallsAndNoMoreOften() {
         waitForLocksOfAnother(50);
-        nodes.pass(LEASE.multipliedBy(2));
+        nodes.advance(LEASE.multipliedBy(2));
 
         List<Long> polls = callsIn(LEASE.multipliedBy(2), Request.Observe.class::isInstance);
 
@@ -137,7 +137,7 @@ class RequestBatcherTest {
     void pollsJoinRenewals() {
         waitForLocksOfAnother(1);
         askScattered(process, locks("held", 20), Duration.ZERO);
-        nodes.pass(LEASE.multipliedBy(3));
+        nodes.advance(LEASE.multipliedBy(3));
 
         assertThat(calls)
                 .anyMatch(call -> call.stream().anyMatch(renewalOf("held"))
@@ -146,17 +146,17 @@ class RequestBatcherTest {
 
     @Test
     void longerLeaseJoinsTheRoundsOfAShorterOne() {
-        ask(process, Lock.named("short", LEASE), Duration.ZERO);
-        nodes.pass(PERIOD.dividedBy(2));
-        ask(process, Lock.named("long", LEASE.multipliedBy(3)), Duration.ZERO);
-        nodes.pass(LEASE.multipliedBy(2));
+        acquireAsync(process, Lock.named("short", LEASE), Duration.ZERO);
+        nodes.advance(PERIOD.dividedBy(2));
+        acquireAsync(process, Lock.named("long", LEASE.multipliedBy(3)), Duration.ZERO);
+        nodes.advance(LEASE.multipliedBy(2));
 
         assertThat(callsIn(LEASE, renewalOf(""))).containsExactlyInAnyOrder(1L, 1L, 2L);
     }
 
     @Test
     void noRoundIsLargerThanOneCall() {
-        locks("held", 3 * RequestBatcher.MAX_BATCH_SIZE + 1).forEach(lock -> ask(process, lock, Duration.ZERO));
+        locks("held", 3 * RequestBatcher.MAX_BATCH_SIZE + 1).forEach(lock -> acquireAsync(process, lock, Duration.ZERO));
 
         assertThat(callsIn(PERIOD.plus(ROUND_TRIPS), renewalOf("held"))).containsExactly(64L, 64L, 64L, 1L);
     }
@@ -164,8 +164,8 @@ class RequestBatcherTest {
     @Test
     void singleLeaseKeepsItsPeriod() {
         Lock lock = Lock.named("held", LEASE);
-        ask(process, lock, Duration.ZERO);
-        nodes.pass(LEASE.multipliedBy(3));
+        acquireAsync(process, lock, Duration.ZERO);
+        nodes.advance(LEASE.multipliedBy(3));
 
         assertThat(gaps(lock))
                 .isNotEmpty()
@@ -178,7 +178,7 @@ class RequestBatcherTest {
         locks.addAll(locks("held", 12));
         waitForLocksOfAnother(2);
         askScattered(process, locks, Duration.ZERO);
-        nodes.pass(PERIOD.multipliedBy(40));
+        nodes.advance(PERIOD.multipliedBy(40));
 
         for (Lock lock : locks) {
             long period = process.check(lock).renewEvery();
@@ -194,9 +194,9 @@ class RequestBatcherTest {
     @Test
     void leaseThatBecameLongerLeavesItsGroup() {
         Lock lock = Lock.named("longer", LEASE);
-        ask(process, Lock.named("held", LEASE), Duration.ZERO);
-        CompletableFuture<Acquisition> asked = ask(process, lock, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        acquireAsync(process, Lock.named("held", LEASE), Duration.ZERO);
+        CompletableFuture<Acquisition> asked = acquireAsync(process, lock, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         ((Acquisition.Acquired) asked.join()).lease().renew(LEASE.multipliedBy(3));
 
         assertThat(callsIn(PERIOD.multipliedBy(2), renewalOf("longer"))).isEmpty();
@@ -206,15 +206,15 @@ class RequestBatcherTest {
     void contendersStillTellALiveHolderFromAnOverdueOne() {
         List<Lock> locks = oddLocks();
         askScattered(process, locks, Duration.ZERO);
-        nodes.pass(PERIOD.multipliedBy(60));
+        nodes.advance(PERIOD.multipliedBy(60));
         assertThat(tryAll("early", locks))
                 .allSatisfy(asked ->
                         assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance));
 
         process.close();
-        nodes.pass(LEASE.plus(PERIOD.dividedBy(4)));
+        nodes.advance(LEASE.plus(PERIOD.dividedBy(4)));
         List<CompletableFuture<Acquisition>> late = tryAll("late", locks);
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(late)
                 .allSatisfy(asked ->
@@ -224,9 +224,9 @@ class RequestBatcherTest {
     private List<CompletableFuture<Acquisition>> tryAll(String name, List<Lock> locks) {
         Redlock client = nodes.client(name, LONGEST);
         List<CompletableFuture<Acquisition>> asked = locks.stream()
-                .map(lock -> ask(client, lock, Contender.WHILE_OVERDUE))
+                .map(lock -> acquireAsync(client, lock, Contender.WHILE_OVERDUE))
                 .toList();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
         return asked;
     }
 }

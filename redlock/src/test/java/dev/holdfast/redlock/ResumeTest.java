@@ -1,7 +1,7 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
-import static dev.holdfast.redlock.FakePod.ROUND_TRIPS;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
+import static dev.holdfast.redlock.FakePod.TEN_ROUND_TRIPS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -29,7 +29,7 @@ class ResumeTest {
     private final FakePod pod = new FakePod(nodes, LONGEST, SafetyRules.DEFAULT);
 
     private CompletableFuture<Acquisition> other() {
-        return ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
+        return acquireAsync(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
     }
 
     private void reachable(boolean now) {
@@ -38,14 +38,14 @@ class ResumeTest {
 
     @Test
     void leaseGoesOnThroughSeveralRestarts() {
-        Lease first = pod.hold(LOCK);
+        Lease first = pod.acquireAndSave(LOCK);
         first.save("the last note");
         CompletableFuture<Acquisition> other = other();
 
         Lease lease = first;
         for (int restart = 0; restart < 3; restart++) {
             pod.kill();
-            nodes.pass(Duration.ofSeconds(5));
+            nodes.advance(Duration.ofSeconds(5));
             Duration left = lease.validFor();
             pod.restart();
             assertThat(pod.redlock.saved()).containsExactly(new Entry("payments", 0, LEASE, "the last note"));
@@ -53,21 +53,21 @@ class ResumeTest {
             assertThat(lease.validFor()).isEqualTo(left);
             assertThat(lease.fencingToken()).isEqualTo(first.fencingToken());
             assertThat(pod.resume(LOCK)).as("a second time").isEmpty();
-            nodes.pass(LEASE.multipliedBy(2));
+            nodes.advance(LEASE.multipliedBy(2));
         }
 
         assertThat(lease.isHeld()).isTrue();
         assertThat(other).isNotDone();
         lease.release();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(TEN_ROUND_TRIPS);
         assertThat(other).isDone();
     }
 
     @Test
     void leaseThatHasLapsedStaysLapsed() {
-        Duration validFor = pod.hold(LOCK).validFor();
+        Duration validFor = pod.acquireAndSave(LOCK).validFor();
         pod.kill();
-        nodes.pass(validFor);
+        nodes.advance(validFor);
 
         pod.restart();
 
@@ -78,7 +78,7 @@ class ResumeTest {
 
     @Test
     void leaseOutlivesAProcessThatDiesBeforeItResumes() {
-        pod.hold(LOCK);
+        pod.acquireAndSave(LOCK);
 
         pod.restart();
         pod.restart();
@@ -88,13 +88,13 @@ class ResumeTest {
 
     @Test
     void onlySavedLeasesThatHaveNotEndedAreLeft() {
-        ask(pod.redlock, Lock.key("never-saved", LEASE), Duration.ZERO);
-        pod.hold(Lock.key("held", LEASE));
-        Lease stopped = pod.hold(Lock.key("stopped", LEASE));
-        Lease released = pod.hold(LOCK);
+        acquireAsync(pod.redlock, Lock.key("never-saved", LEASE), Duration.ZERO);
+        pod.acquireAndSave(Lock.key("held", LEASE));
+        Lease stopped = pod.acquireAndSave(Lock.key("stopped", LEASE));
+        Lease released = pod.acquireAndSave(LOCK);
         stopped.stopSaving();
         stopped.save("again");
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         pod.kill();
         released.release();
@@ -106,7 +106,7 @@ class ResumeTest {
 
     @Test
     void closedEngineLeavesNothing() {
-        pod.hold(LOCK);
+        pod.acquireAndSave(LOCK);
 
         pod.redlock.close();
         pod.restart();
@@ -116,26 +116,26 @@ class ResumeTest {
 
     @Test
     void handOverWaitsForThePromisesOfTheLastProcess() {
-        Lease first = pod.hold(LOCK);
+        Lease first = pod.acquireAndSave(LOCK);
         first.promiseAll(Duration.ofSeconds(30));
         pod.restart();
         Lease lease = pod.resume(LOCK).orElseThrow();
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
-        nodes.pass(Duration.ofSeconds(30).minus(ROUND_TRIPS));
+        nodes.advance(Duration.ofSeconds(30).minus(TEN_ROUND_TRIPS));
         assertThat(kept).isNotDone();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(TEN_ROUND_TRIPS);
         assertThat(kept).isDone();
     }
 
     @Test
     void handOverGoesOnWithItsLastPromise() {
-        Lease first = pod.hold(LOCK);
+        Lease first = pod.acquireAndSave(LOCK);
         first.promise(Duration.ofSeconds(3));
         pod.kill();
         first.stopPromising();
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
 
         pod.restart();
         Lease lease = pod.resume(LOCK).orElseThrow();
@@ -147,8 +147,8 @@ class ResumeTest {
     @Test
     void maxHoldCountsFromTheFirstAcquisition() {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofSeconds(20)), false);
-        pod.hold(lock);
-        nodes.pass(Duration.ofSeconds(18));
+        pod.acquireAndSave(lock);
+        nodes.advance(Duration.ofSeconds(18));
         pod.restart();
         List<LeaseEvent> events = new ArrayList<>();
 
@@ -164,36 +164,36 @@ class ResumeTest {
                 })
                 .start();
 
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         assertThat(events).isEmpty();
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
         assertThat(events).singleElement().isInstanceOf(LeaseEvent.Overdue.class);
     }
 
     @Test
     void leaseKeepsItsLength() {
-        pod.hold(LOCK).renew(LONGEST);
-        nodes.pass(ROUND_TRIPS);
+        pod.acquireAndSave(LOCK).renew(LONGEST);
+        nodes.advance(TEN_ROUND_TRIPS);
         pod.restart();
         assertThat(pod.redlock.saved()).extracting(Entry::leaseDuration).containsExactly(LONGEST);
 
         Lease lease = pod.resume(LOCK).orElseThrow();
-        nodes.pass(LONGEST);
+        nodes.advance(LONGEST);
 
         assertThat(lease.validFor()).isGreaterThan(LEASE);
     }
 
     @Test
     void lastSecondIsEnoughIfTheFirstRenewalFails() {
-        Duration validFor = pod.hold(LOCK).validFor();
+        Duration validFor = pod.acquireAndSave(LOCK).validFor();
         pod.kill();
-        nodes.pass(validFor.minus(SECOND));
+        nodes.advance(validFor.minus(SECOND));
         reachable(false);
         pod.restart();
 
         Lease lease = pod.resume(LOCK).orElseThrow();
         reachable(true);
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(lease.isHeld()).isTrue();
     }
@@ -202,7 +202,7 @@ class ResumeTest {
     void eachSlotIsResumedEvenIfTheLockHasFewerNow() {
         List<Long> tokens = new ArrayList<>(List.of(0L, 0L));
         for (int held = 0; held < 2; held++) {
-            Lease lease = pod.hold(LOCK.withHolders(2));
+            Lease lease = pod.acquireAndSave(LOCK.withHolders(2));
             tokens.set(lease.slot(), lease.fencingToken());
         }
 
@@ -216,18 +216,18 @@ class ResumeTest {
     @Test
     void droppedLeaseIsNotReleasedBeforeItsPromiseHasRunOut() {
         Lock resumed = Lock.key("resumed", LEASE);
-        pod.hold(resumed);
-        Duration promised = pod.hold(LOCK).promise();
+        pod.acquireAndSave(resumed);
+        Duration promised = pod.acquireAndSave(LOCK).promise();
         pod.restart();
         assertThat(pod.resume(resumed)).isPresent();
 
         pod.redlock.dropSaved();
 
         assertThat(pod.resume(LOCK)).isEmpty();
-        CompletableFuture<Acquisition> own = ask(pod.redlock, LOCK, Contender.FOREVER);
-        nodes.pass(promised);
+        CompletableFuture<Acquisition> own = acquireAsync(pod.redlock, LOCK, Contender.FOREVER);
+        nodes.advance(promised);
         assertThat(own).isNotDone();
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
         assertThat(own).isDone();
         pod.restart();
         assertThat(pod.redlock.saved()).extracting(Entry::lock).containsExactly("resumed");
@@ -235,74 +235,74 @@ class ResumeTest {
 
     @Test
     void nodesThatMissedTheReleaseOfAResumedLeaseGetAnother() {
-        pod.hold(LOCK);
+        pod.acquireAndSave(LOCK);
         pod.restart();
         Lease lease = pod.resume(LOCK).orElseThrow();
         reachable(false);
         lease.release();
-        nodes.pass(LEASE.multipliedBy(2));
+        nodes.advance(LEASE.multipliedBy(2));
         reachable(true);
 
-        CompletableFuture<Acquisition> again = ask(pod.redlock, LOCK, Contender.FOREVER);
-        nodes.pass(SECOND);
+        CompletableFuture<Acquisition> again = acquireAsync(pod.redlock, LOCK, Contender.FOREVER);
+        nodes.advance(SECOND);
 
         assertThat(again).isDone();
     }
 
     @Test
     void nextProcessKeepsTheLockForTheRestOfTheTime() {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
         pod.kill();
         lease.releaseAndKeep(Duration.ofSeconds(40));
-        nodes.pass(Duration.ofSeconds(15));
+        nodes.advance(Duration.ofSeconds(15));
 
         pod.restart();
 
         assertThat(pod.redlock.saved()).isEmpty();
         CompletableFuture<Acquisition> other = other();
-        nodes.pass(Duration.ofSeconds(24));
+        nodes.advance(Duration.ofSeconds(24));
         assertThat(other).isNotDone();
         assertThat(pod.directory.read(pod.directory.bytes())).isEmpty();
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
         assertThat(other).isDone();
     }
 
     @Test
     void nextProcessReleasesIfTheTimeToKeepIsOver() {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
         pod.kill();
         lease.releaseAndKeep(SECOND);
-        nodes.pass(SECOND);
+        nodes.advance(SECOND);
 
         pod.restart();
 
         CompletableFuture<Acquisition> other = other();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(TEN_ROUND_TRIPS);
         assertThat(other).isDone();
     }
 
     @Test
     void finishedReleaseLeavesNothing() {
-        pod.hold(LOCK).releaseAndKeep(Duration.ofDays(1_000_000));
-        nodes.pass(ROUND_TRIPS);
+        pod.acquireAndSave(LOCK).releaseAndKeep(Duration.ofDays(1_000_000));
+        nodes.advance(TEN_ROUND_TRIPS);
 
         assertThat(pod.directory.read(pod.directory.bytes())).isEmpty();
     }
 
     @Test
     void processThatClosedTheDirectoryLeavesItsLeasesAlone() {
-        Lease first = pod.hold(LOCK);
+        Lease first = pod.acquireAndSave(LOCK);
         Redlock earlier = pod.redlock;
         pod.saved.close();
-        pod.startBeside();
+        pod.startAlongside();
         Lease lease = pod.resume(LOCK).orElseThrow();
 
         assertThat(first.isHeld()).isFalse();
         assertThat(first.promise()).isZero();
         assertThat(first.promiseAll(SECOND)).isFalse();
         first.release();
-        CompletableFuture<Acquisition> again = ask(earlier, LOCK, Contender.FOREVER);
-        nodes.pass(LEASE.multipliedBy(2));
+        CompletableFuture<Acquisition> again = acquireAsync(earlier, LOCK, Contender.FOREVER);
+        nodes.advance(LEASE.multipliedBy(2));
 
         assertThat(first.ended()).isCompletedWithValue(Ending.LOST);
         assertThat(again).isNotDone();
@@ -311,12 +311,12 @@ class ResumeTest {
 
     @Test
     void leaseWithoutRoomIsHeldButNotResumed() {
-        pod.directory.room = pod.directory.bytes().length;
-        pod.hold(Lock.key("fits", LEASE)).save("x".repeat(1000));
-        Lease lease = pod.hold(LOCK);
+        pod.directory.maxFileBytes = pod.directory.bytes().length;
+        pod.acquireAndSave(Lock.key("fits", LEASE)).save("x".repeat(1000));
+        Lease lease = pod.acquireAndSave(LOCK);
 
         lease.save("é".repeat(SavedLeases.LONGEST_NOTE));
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(lease.promise()).isPositive();
         assertThat(pod.directory.problems).singleElement().asString().contains("No space left");
@@ -326,19 +326,19 @@ class ResumeTest {
 
     @Test
     void longerNoteIsRefused() {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
 
         assertThatIllegalArgumentException().isThrownBy(() -> lease.save("x".repeat(SavedLeases.LONGEST_NOTE + 1)));
     }
 
     @Test
     void renewAllGivesTheNextProcessAWholeLease() {
-        Duration whole = pod.hold(LOCK).validFor();
-        nodes.pass(Duration.ofSeconds(3));
+        Duration whole = pod.acquireAndSave(LOCK).validFor();
+        nodes.advance(Duration.ofSeconds(3));
 
         CompletableFuture<Void> renewed = pod.redlock.renewAll();
         assertThat(renewed).isNotDone();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(TEN_ROUND_TRIPS);
         assertThat(renewed).isDone();
         pod.restart();
 
@@ -347,7 +347,7 @@ class ResumeTest {
 
     @Test
     void acknowledgementOfAServerThatWasReplacedDuringTheRestartEnds() {
-        FakeExternalNodes external = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.ALL);
+        FakeExternalNodes external = new FakeExternalNodes(SafetyRules.DEFAULT, NodeRules.DEFAULT);
         NodeState a = external.votingServer();
         NodeState b = external.votingServer();
         NodeState c = external.votingServer();
@@ -355,14 +355,14 @@ class ResumeTest {
         list.crash();
         list.cutOff.add(b);
         FakePod holder = new FakePod(external.time, process -> list.engine("a", process));
-        holder.hold(LOCK);
+        holder.acquireAndSave(LOCK);
         holder.kill();
         list.cutOff.add(c);
         a.external.change(0, new Change.Enter(2, Member.UNRECORDED, new Member(1, "another server")), 0);
 
         holder.restart();
         Lease lease = holder.resume(LOCK).orElseThrow();
-        external.time.pass(ROUND_TRIPS);
+        external.time.advance(TEN_ROUND_TRIPS);
 
         assertThat(lease.ended()).isCompletedWithValue(Ending.LOST);
     }

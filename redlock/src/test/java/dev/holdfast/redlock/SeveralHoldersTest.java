@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition.Acquired;
@@ -22,9 +22,9 @@ class SeveralHoldersTest {
     private List<CompletableFuture<Acquisition>> askAll(int clients, Duration wait) {
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
-            asked.add(ask(nodes.client("client" + i, LEASE), THREE, wait));
+            asked.add(acquireAsync(nodes.client("client" + i, LEASE), THREE, wait));
         }
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
         return asked;
     }
 
@@ -45,8 +45,8 @@ class SeveralHoldersTest {
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 1, 2);
         assertThat(held(asked)).extracting(Lease::lock).containsOnly("reports");
 
-        CompletableFuture<Acquisition> next = ask(nodes.client("late", LEASE), THREE, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> next = acquireAsync(nodes.client("late", LEASE), THREE, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
 
         assertThat(next).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
@@ -58,7 +58,7 @@ class SeveralHoldersTest {
 
         Lease released = held(asked).getFirst();
         released.release();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertThat(held(asked)).hasSize(3).doesNotContain(released);
         assertThat(asked.stream().filter(CompletableFuture::isDone)).hasSize(4);
@@ -74,7 +74,7 @@ class SeveralHoldersTest {
         List<CompletableFuture<Acquisition>> asked = askAll(3, Contender.FOREVER);
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 2);
 
-        nodes.pass(LEASE.plus(ROUND_TRIPS));
+        nodes.advance(LEASE.plus(ROUND_TRIPS));
 
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 1, 2);
     }
@@ -90,17 +90,17 @@ class SeveralHoldersTest {
         }
         Redlock poller = nodes.client("poller", LEASE);
         for (int second = 0; second <= LEASE.toSeconds(); second++) {
-            CompletableFuture<Acquisition> polled = ask(poller, two, Duration.ZERO);
-            nodes.pass(ROUND_TRIPS);
+            CompletableFuture<Acquisition> polled = acquireAsync(poller, two, Duration.ZERO);
+            nodes.advance(ROUND_TRIPS);
             held(List.of(polled)).forEach(Lease::release);
-            nodes.pass(Duration.ofSeconds(1));
+            nodes.advance(Duration.ofSeconds(1));
         }
-        CompletableFuture<Acquisition> other = ask(nodes.client("other", LEASE), two.withHolders(1), Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> other = acquireAsync(nodes.client("other", LEASE), two.withHolders(1), Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         assertThat(held(List.of(other))).hasSize(1);
 
-        CompletableFuture<Acquisition> polled = ask(poller, two, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> polled = acquireAsync(poller, two, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
 
         assertThat(held(List.of(polled))).extracting(Lease::slot).containsExactly(1);
     }
@@ -108,8 +108,8 @@ class SeveralHoldersTest {
     /** This allows the number of holders to be raised while a pod with the old setting holds the lock. */
     @Test
     void contenderConfiguredForOneHolderUsesTheFirstSlot() {
-        CompletableFuture<Acquisition> alone = ask(nodes.client("old", LEASE), THREE.withHolders(1), Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> alone = acquireAsync(nodes.client("old", LEASE), THREE.withHolders(1), Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
 
         List<CompletableFuture<Acquisition>> asked = askAll(3, Duration.ZERO);
 
@@ -122,7 +122,7 @@ class SeveralHoldersTest {
         List<CompletableFuture<Acquisition>> asked = askAll(4, Contender.FOREVER);
         held(asked).forEach(Lease::release);
         asked.forEach(one -> one.cancel(false));
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertThat(held(askAll(3, Duration.ZERO))).hasSize(3);
     }

@@ -78,7 +78,7 @@ class ShmFileTest {
         LeaseFile.FileEntry released = write("released".repeat(40));
         byte[] copy = Files.readAllBytes(path);
         released.erase();
-        damage.inflict(path, copy);
+        damage.applyTo(path, copy);
     }
 
     /** A full directory has no room for a second file, or for a larger one. */

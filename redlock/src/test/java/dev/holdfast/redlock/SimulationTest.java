@@ -27,14 +27,14 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::of,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(80, 800, 4000)),
+                Long.getLong("simulation.schedules", SampleSize.of(80, 800, 4000)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
         assertThat(Count.values())
-                .filteredOn(count -> !Count.OF_CLUSTERS.contains(count)
+                .filteredOn(count -> !Count.MULTI_CLUSTER_COUNTS.contains(count)
                         && !ON_EXTERNAL_NODES.contains(count)
-                        && count != Count.EARLY)
+                        && count != Count.EARLY_ADMISSIONS)
                 .allMatch(count -> campaign.statistics().get(count) > 0, "happens");
     }
 
@@ -44,7 +44,7 @@ class SimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::external,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(21, 150, 700)),
+                Long.getLong("simulation.schedules", SampleSize.of(21, 150, 700)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
@@ -78,7 +78,7 @@ class SimulationTest {
 
     @Test
     void sameSeedGivesTheSameSchedule() {
-        for (long seed = 1; seed <= Extent.of(8, 40, 40); seed++) {
+        for (long seed = 1; seed <= SampleSize.of(8, 40, 40); seed++) {
             Simulation once = Simulation.of(seed);
             once.run();
             Simulation again = Simulation.of(seed);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -23,13 +23,13 @@ class SlowNodesTest {
 
     private List<CompletableFuture<Acquisition>> askForKeys(int count) {
         return IntStream.range(0, count)
-                .mapToObj(key -> ask(a, Lock.key("orders/" + key, LEASE), Duration.ZERO))
+                .mapToObj(key -> acquireAsync(a, Lock.key("orders/" + key, LEASE), Duration.ZERO))
                 .toList();
     }
 
     private Lease hold(Redlock client) {
-        CompletableFuture<Acquisition> held = ask(client, LOCK, Duration.ZERO);
-        nodes.pass(Duration.ofMillis(10));
+        CompletableFuture<Acquisition> held = acquireAsync(client, LOCK, Duration.ZERO);
+        nodes.advance(Duration.ofMillis(10));
         return ((Acquisition.Acquired) held.join()).lease();
     }
 
@@ -45,7 +45,7 @@ class SlowNodesTest {
         lease.release();
 
         assertThat(sent).hasSize(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT + 1).last().isInstanceOf(Request.Release.class);
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         assertThat(asked).allMatch(result -> result.join() instanceof Acquisition.Acquired);
         assertThat(count(Request.Acquire.class)).isEqualTo(2000);
     }
@@ -54,7 +54,7 @@ class SlowNodesTest {
     void contenderThatWithdrawsBeforeItsAttemptSendsNothing() {
         nodes.server(0).onCall(sent::addAll);
         askForKeys(2000).reversed().forEach(result -> result.cancel(false));
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
 
         assertThat(count(Request.Acquire.class)).isEqualTo(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT);
     }
@@ -62,12 +62,12 @@ class SlowNodesTest {
     @Test
     void waiterGoesBeforeNewContenders() {
         Lease lease = hold(nodes.client("b", LEASE));
-        CompletableFuture<Acquisition> waiting = ask(a, LOCK, Contender.FOREVER);
-        nodes.pass(Duration.ofSeconds(1));
+        CompletableFuture<Acquisition> waiting = acquireAsync(a, LOCK, Contender.FOREVER);
+        nodes.advance(Duration.ofSeconds(1));
         List<CompletableFuture<Acquisition>> asked = askForKeys(2000);
 
         lease.release();
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(4));
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(4));
 
         assertThat(waiting).isCompleted();
         assertThat(asked.getLast()).isNotDone();
@@ -77,15 +77,15 @@ class SlowNodesTest {
     void contendersThatSplitTheVotesDoNotWaitForAFrozenNode() {
         nodes.server(2).reachable(false);
         askForKeys(1);
-        nodes.pass(LEASE.dividedBy(2));
+        nodes.advance(LEASE.dividedBy(2));
         nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NOTHING, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
-        CompletableFuture<Acquisition> result = ask(a, LOCK, Duration.ZERO);
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(2));
+        CompletableFuture<Acquisition> result = acquireAsync(a, LOCK, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(2));
 
         assertThat(count(Request.Release.class)).isOne();
-        nodes.pass(Duration.ofSeconds(4));
+        nodes.advance(Duration.ofSeconds(4));
         assertThat(result).isCompletedWithValueMatching(Acquisition.Contended.class::isInstance);
         assertThat(count(Request.Acquire.class)).isBetween(2L, 6L);
     }
@@ -96,8 +96,8 @@ class SlowNodesTest {
         nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NOTHING, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
-        ask(a, LOCK, Duration.ZERO);
-        nodes.pass(Duration.ofSeconds(1));
+        acquireAsync(a, LOCK, Duration.ZERO);
+        nodes.advance(Duration.ofSeconds(1));
 
         assertThat(count(Request.Release.class)).isPositive();
     }
@@ -109,17 +109,17 @@ class SlowNodesTest {
                 .mapToObj(lock -> Lock.named("election-" + lock, LEASE))
                 .toList();
         all.forEach(lock ->
-                ask(holder, lock, Duration.ZERO).thenAccept(it -> held.add(((Acquisition.Acquired) it).lease())));
-        nodes.pass(Duration.ofMillis(10));
+                acquireAsync(holder, lock, Duration.ZERO).thenAccept(it -> held.add(((Acquisition.Acquired) it).lease())));
+        nodes.advance(Duration.ofMillis(10));
         nodes.server(0).onCall(sent::addAll);
-        return all.stream().map(lock -> ask(a, lock, Contender.FOREVER)).toList();
+        return all.stream().map(lock -> acquireAsync(a, lock, Contender.FOREVER)).toList();
     }
 
     private long pollsOfAMinute(Duration roundTrip) {
         nodes.respondAfter(roundTrip);
-        nodes.pass(Duration.ofSeconds(40));
+        nodes.advance(Duration.ofSeconds(40));
         sent.clear();
-        nodes.pass(Duration.ofMinutes(1));
+        nodes.advance(Duration.ofMinutes(1));
         return count(Request.Observe.class);
     }
 
@@ -139,12 +139,12 @@ class SlowNodesTest {
     void distantNodesAreNotSlow() {
         nodes.respondAfter(Duration.ofMillis(400));
         Redlock distant = nodes.client("distant", LEASE);
-        nodes.pass(Duration.ofSeconds(5));
+        nodes.advance(Duration.ofSeconds(5));
 
         List<CompletableFuture<Acquisition>> asked = IntStream.range(0, 50)
-                .mapToObj(lock -> ask(distant, Lock.named("election-" + lock, LEASE), Contender.FOREVER))
+                .mapToObj(lock -> acquireAsync(distant, Lock.named("election-" + lock, LEASE), Contender.FOREVER))
                 .toList();
-        nodes.pass(Duration.ofMillis(410));
+        nodes.advance(Duration.ofMillis(410));
 
         assertThat(asked).allMatch(CompletableFuture::isDone);
     }
@@ -156,7 +156,7 @@ class SlowNodesTest {
         pollsOfAMinute(SLOW);
 
         held.forEach(Lease::release);
-        nodes.pass(SLOW.plusMillis(10));
+        nodes.advance(SLOW.plusMillis(10));
 
         assertThat(waiting).allMatch(CompletableFuture::isDone);
     }
@@ -168,10 +168,10 @@ class SlowNodesTest {
         pollsOfAMinute(SLOW);
 
         held.forEach(Lease::release);
-        nodes.pass(SLOW.multipliedBy(2));
+        nodes.advance(SLOW.multipliedBy(2));
 
         assertThat(waiting).filteredOn(CompletableFuture::isDone).hasSizeLessThan(25);
-        nodes.pass(Duration.ofSeconds(20));
+        nodes.advance(Duration.ofSeconds(20));
         assertThat(waiting).allMatch(result -> result.getNow(null) instanceof Acquisition.Acquired);
     }
 }

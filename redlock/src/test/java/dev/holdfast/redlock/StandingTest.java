@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -67,7 +67,7 @@ class StandingTest {
         Candidate candidate = new Candidate(nodes.client(name, LEASE), lock, standing);
         candidate.stand(standing);
         candidate.contender.start();
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
         return candidate;
     }
 
@@ -92,17 +92,17 @@ class StandingTest {
 
         while (!waiting.isEmpty()) {
             waiting.get(random.nextInt(waiting.size())).stand(all[random.nextInt(all.length)]);
-            nodes.pass(Duration.ofMillis(2 + random.nextInt(2000)));
+            nodes.advance(Duration.ofMillis(2 + random.nextInt(2000)));
             Standing best = waiting.stream()
                     .map(one -> one.standing)
                     .min(Comparator.naturalOrder())
                     .orElseThrow();
             if (random.nextBoolean()) {
                 holder.lease.join().release();
-                nodes.pass(MOMENT);
+                nodes.advance(MOMENT);
             } else {
                 holder.client.close();
-                nodes.pass(LEASE.plus(MOMENT));
+                nodes.advance(LEASE.plus(MOMENT));
             }
 
             List<Candidate> holders =
@@ -126,9 +126,9 @@ class StandingTest {
         Candidate leaving = candidate("leaving", Standing.LEAVING);
 
         first.release();
-        nodes.pass(LONGEST_HEAD_START);
+        nodes.advance(LONGEST_HEAD_START);
         assertThat(leaving.lease).isNotDone();
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
 
         assertThat(leaving.lease).isDone();
     }
@@ -141,11 +141,11 @@ class StandingTest {
         Candidate failing = candidate("failing", Standing.FAILING);
         Candidate works = new Candidate(nodes.client("works", LEASE), LOCK, Standing.WORKS);
         works.contender.start(Duration.ofMillis(500));
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
         nodes.respondAfter(Duration.ofMillis(millis));
 
         first.release();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
 
         assertThat(failing.lease).isNotDone();
         assertThat(works.lease).isDone();
@@ -160,7 +160,7 @@ class StandingTest {
         nodes.server(0).reachable(false);
 
         first.release();
-        nodes.pass(responseTime.multipliedBy(2).plus(MOMENT));
+        nodes.advance(responseTime.multipliedBy(2).plus(MOMENT));
 
         assertThat(failing.lease).isDone();
     }
@@ -170,11 +170,11 @@ class StandingTest {
     void waiterWithoutAStandingGoesFirstAndIsNotDelayed() {
         Lease first = held();
         Candidate starting = candidate("starting", Standing.STARTING);
-        CompletableFuture<Acquisition> plain = ask(nodes.client("plain", LEASE), LOCK, Contender.FOREVER);
-        nodes.pass(MOMENT);
+        CompletableFuture<Acquisition> plain = acquireAsync(nodes.client("plain", LEASE), LOCK, Contender.FOREVER);
+        nodes.advance(MOMENT);
 
         first.release();
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(3));
 
         assertThat(plain).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
         assertThat(starting.lease).isNotDone();
@@ -186,10 +186,10 @@ class StandingTest {
         candidate("works", Standing.WORKS);
         Candidate named = candidate("named", Standing.WORKS);
         named.stand(Standing.FAILING);
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
 
         first.release("named", Lease.Departure.IN_ORDER);
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
 
         assertThat(named.lease).isDone();
     }
@@ -200,11 +200,11 @@ class StandingTest {
         Candidate holder = candidate("holder", Standing.IDLE);
         candidate("older-version", Standing.WORKS);
         candidate("asking", standing).contender.stand(standing, Standing.LAST_PREFERENCE, true);
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
         nodes.server(0).reachable(false);
 
         CompletableFuture<Optional<String>> found = holder.client.findRequestingWaiter(LOCK, 0);
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
 
         assertThat(found)
                 .isCompletedWithValue(Optional.of("asking").filter(_ -> standing.compareTo(Standing.IDLE) < 0));
@@ -218,7 +218,7 @@ class StandingTest {
         }
 
         CompletableFuture<Optional<String>> found = holder.client.findRequestingWaiter(LOCK, 0);
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
 
         assertThat(found).isCompletedWithValue(Optional.of(""));
     }
@@ -239,7 +239,7 @@ class StandingTest {
         nodes.server(1).reachable(false);
 
         Candidate starting = candidate("starting", Standing.STARTING);
-        nodes.pass(Duration.ofSeconds(2));
+        nodes.advance(Duration.ofSeconds(2));
 
         assertThat(starting.refusals).first().isInstanceOf(Acquisition.NoQuorum.class);
     }
@@ -252,7 +252,7 @@ class StandingTest {
 
         for (Standing own : Standing.values()) {
             CompletableFuture<Boolean> answer = holder.client.isBetterWaiting(LOCK, 0, own);
-            nodes.pass(MOMENT);
+            nodes.advance(MOMENT);
             assertThat(answer).as("for %s", own).isCompletedWithValue(waiter.compareTo(own) < 0);
         }
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -19,7 +19,7 @@ class VanishedHolderTest {
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
 
     private CompletableFuture<Acquisition> watch(String client) {
-        return ask(nodes.client(client, LONGEST), LOCK, Contender.WHILE_VANISHED);
+        return acquireAsync(nodes.client(client, LONGEST), LOCK, Contender.WHILE_VANISHED);
     }
 
     /** Writes the record of a holder that has crashed. */
@@ -44,20 +44,20 @@ class VanishedHolderTest {
     @Test
     void freeLockIsAcquiredAtOnce() {
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertAcquired(asked);
     }
 
     @Test
     void contenderIsRefusedAsSoonAsTheHolderRenews() {
-        ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        acquireAsync(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.pass(Duration.ofSeconds(5));
+        nodes.advance(Duration.ofSeconds(5));
         assertThat(asked).isNotDone();
 
-        nodes.pass(LEASE.dividedBy(3).minusSeconds(5));
+        nodes.advance(LEASE.dividedBy(3).minusSeconds(5));
 
         assertHeldBy("holder", asked);
     }
@@ -68,23 +68,23 @@ class VanishedHolderTest {
         Contender watching = nodes.client("a", LONGEST).contend(LOCK, LEASE.multipliedBy(10), _ -> {});
         watching.start(LEASE.multipliedBy(5));
 
-        nodes.pass(LEASE.dividedBy(2));
+        nodes.advance(LEASE.dividedBy(2));
         assertThat(watching.isTakeable()).isFalse();
 
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
         assertThat(watching.isTakeable()).isTrue();
         assertThat(watching.holder().map(Acquisition.Holder::pod)).contains("crashed");
     }
 
     @Test
     void holderThatLivesIsNeverOverdue() {
-        ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        acquireAsync(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
         Redlock asking = nodes.client("a", LONGEST);
 
         for (int i = 0; i < 50; i++) {
-            nodes.pass(LEASE.dividedBy(7));
-            CompletableFuture<Acquisition> asked = ask(asking, LOCK, Contender.WHILE_OVERDUE);
-            nodes.pass(ROUND_TRIPS);
+            nodes.advance(LEASE.dividedBy(7));
+            CompletableFuture<Acquisition> asked = acquireAsync(asking, LOCK, Contender.WHILE_OVERDUE);
+            nodes.advance(ROUND_TRIPS);
 
             assertHeldBy("holder", asked);
         }
@@ -93,19 +93,19 @@ class VanishedHolderTest {
     @Test
     void contenderWaitsForACrashedHolderOnlyWhenItIsOverdue() {
         Redlock crashing = nodes.client("crashed", LONGEST);
-        ask(crashing, LOCK, Duration.ZERO);
-        nodes.pass(LEASE.multipliedBy(5).plus(ROUND_TRIPS));
+        acquireAsync(crashing, LOCK, Duration.ZERO);
+        nodes.advance(LEASE.multipliedBy(5).plus(ROUND_TRIPS));
         crashing.close();
-        nodes.pass(LEASE.dividedBy(2));
-        CompletableFuture<Acquisition> early = ask(nodes.client("a", LONGEST), LOCK, Contender.WHILE_OVERDUE);
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(LEASE.dividedBy(2));
+        CompletableFuture<Acquisition> early = acquireAsync(nodes.client("a", LONGEST), LOCK, Contender.WHILE_OVERDUE);
+        nodes.advance(ROUND_TRIPS);
         assertHeldBy("crashed", early);
 
-        nodes.pass(LEASE);
-        CompletableFuture<Acquisition> late = ask(nodes.client("b", LONGEST), LOCK, Contender.WHILE_OVERDUE);
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
+        CompletableFuture<Acquisition> late = acquireAsync(nodes.client("b", LONGEST), LOCK, Contender.WHILE_OVERDUE);
+        nodes.advance(LEASE);
         assertThat(late).as("the wall clock must not shorten the watch").isNotDone();
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertAcquired(late);
     }
@@ -115,10 +115,10 @@ class VanishedHolderTest {
     void contenderAcquiresWhenTheHoldersLeaseHasExpired() {
         vanishedHolder(LEASE.multipliedBy(2));
         CompletableFuture<Acquisition> asked = watch("a");
-        nodes.pass(LEASE.multipliedBy(2));
+        nodes.advance(LEASE.multipliedBy(2));
         assertThat(asked).isNotDone();
 
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertAcquired(asked);
     }
@@ -127,10 +127,10 @@ class VanishedHolderTest {
     void regularWaitersAcquireFirst() {
         vanishedHolder(LEASE);
         CompletableFuture<Acquisition> asked = watch("a");
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
-        nodes.pass(LEASE);
+        CompletableFuture<Acquisition> waiting = acquireAsync(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
+        nodes.advance(LEASE);
 
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
 
         assertAcquired(waiting);
         assertHeldBy("b", asked);
@@ -139,17 +139,17 @@ class VanishedHolderTest {
     /** Each earlier place in the queue would delay a waiter by two milliseconds. */
     @Test
     void contenderDoesNotDelayRegularWaiters() {
-        CompletableFuture<Acquisition> held = ask(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
-        nodes.pass(ROUND_TRIPS);
+        CompletableFuture<Acquisition> held = acquireAsync(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
         for (int i = 0; i < 50; i++) {
             watch("a" + i);
         }
-        nodes.pass(ROUND_TRIPS);
-        CompletableFuture<Acquisition> waiting = ask(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
-        nodes.pass(ROUND_TRIPS);
+        nodes.advance(ROUND_TRIPS);
+        CompletableFuture<Acquisition> waiting = acquireAsync(nodes.client("b", LONGEST), LOCK, Contender.FOREVER);
+        nodes.advance(ROUND_TRIPS);
 
         ((Acquisition.Acquired) held.join()).lease().release();
-        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(3));
 
         assertAcquired(waiting);
     }
@@ -161,12 +161,12 @@ class VanishedHolderTest {
         nodes.server(2).beginGeneration();
         CompletableFuture<Acquisition> asked = watch("a");
         for (int i = 0; i < 29; i++) {
-            ask(nodes.client("b" + i, LONGEST), LOCK, Duration.ZERO);
-            nodes.pass(Duration.ofSeconds(1));
+            acquireAsync(nodes.client("b" + i, LONGEST), LOCK, Duration.ZERO);
+            nodes.advance(Duration.ofSeconds(1));
         }
         assertThat(asked).isNotDone();
 
-        nodes.pass(Duration.ofSeconds(1).plus(ROUND_TRIPS));
+        nodes.advance(Duration.ofSeconds(1).plus(ROUND_TRIPS));
 
         assertAcquired(asked);
     }
@@ -176,12 +176,12 @@ class VanishedHolderTest {
     void lossDuringLockDelayIsReportedAsNoQuorum() {
         Lock delayed = new Lock(LOCK.name(), LEASE, LEASE.multipliedBy(2), Optional.empty(), true);
         vanishedHolder(LEASE);
-        CompletableFuture<Acquisition> asked = ask(nodes.client("a", LONGEST), delayed, LEASE.plusSeconds(1));
-        nodes.pass(LEASE.plus(ROUND_TRIPS));
+        CompletableFuture<Acquisition> asked = acquireAsync(nodes.client("a", LONGEST), delayed, LEASE.plusSeconds(1));
+        nodes.advance(LEASE.plus(ROUND_TRIPS));
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
 
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
     }
@@ -192,7 +192,7 @@ class VanishedHolderTest {
         nodes.server(1).reachable(false);
         CompletableFuture<Acquisition> asked = watch("a");
 
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
     }

@@ -59,12 +59,12 @@ class WaiterOrderTest {
         Candidate candidate = new Candidate(name);
         candidate.stand(Standing.WORKS, preference);
         candidate.contender.start();
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
         return candidate;
     }
 
     static LongStream seeds() {
-        return LongStream.range(0, Extent.of(30, 1000));
+        return LongStream.range(0, SampleSize.of(30, 1000));
     }
 
     static IntStream preferences() {
@@ -102,12 +102,12 @@ class WaiterOrderTest {
             waiting.add(candidate("p" + i, 0));
             waiting.getLast().standAnywhere(random);
         }
-        nodes.pass(LEASE.dividedBy(2)); // All see the same renewal, and count the lease from it.
+        nodes.advance(LEASE.dividedBy(2)); // All see the same renewal, and count the lease from it.
 
         long deadWaitsUntil = 0; // A dead waiter keeps its place for three polls, and gets its head start.
         while (!waiting.isEmpty()) {
             waiting.get(random.nextInt(waiting.size())).standAnywhere(random);
-            nodes.pass(Duration.ofMillis(2 + random.nextInt(2000)));
+            nodes.advance(Duration.ofMillis(2 + random.nextInt(2000)));
             waiting.sort(Comparator.comparingInt(one -> one.rank));
             if (waiting.size() > 1 && random.nextInt(3) == 0) {
                 waiting.removeFirst().process.kill();
@@ -115,10 +115,10 @@ class WaiterOrderTest {
             }
             if (random.nextBoolean()) {
                 holder.lease.join().release();
-                nodes.pass(nodes.now() <= deadWaitsUntil ? MOMENT.plusMillis(1250) : MOMENT);
+                nodes.advance(nodes.now() <= deadWaitsUntil ? MOMENT.plusMillis(1250) : MOMENT);
             } else {
                 holder.process.kill();
-                nodes.pass(LEASE.plus(MOMENT));
+                nodes.advance(LEASE.plus(MOMENT));
             }
 
             List<Candidate> holders =
@@ -135,10 +135,10 @@ class WaiterOrderTest {
         Candidate holder = candidate("holder", 0);
         Candidate early = candidate("early", 1);
         holder.process.kill();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         Candidate late = candidate("late", 0);
 
-        nodes.pass(LEASE.minusMillis(500));
+        nodes.advance(LEASE.minusMillis(500));
 
         assertThat(early.lease).isDone();
         assertThat(late.lease).isNotDone();
@@ -160,10 +160,10 @@ class WaiterOrderTest {
 
         holder.lease.join().release();
         if (preference > 0) {
-            nodes.pass(Duration.ofMillis(150L * preference));
+            nodes.advance(Duration.ofMillis(150L * preference));
             assertThat(worse.lease).isNotDone();
         }
-        nodes.pass(Duration.ofMillis(100L * preference).plus(VirtualNodes.ROUND_TRIP.multipliedBy(5)));
+        nodes.advance(Duration.ofMillis(100L * preference).plus(VirtualNodes.ROUND_TRIP.multipliedBy(5)));
 
         assertThat(worse.lease).isDone();
     }
@@ -177,7 +177,7 @@ class WaiterOrderTest {
 
         CompletableFuture<Boolean> thanStarting = holder.client.isBetterWaiting(LOCK, 0, Standing.STARTING);
         CompletableFuture<Boolean> thanWorking = holder.client.isBetterWaiting(LOCK, 0, Standing.WORKS);
-        nodes.pass(MOMENT);
+        nodes.advance(MOMENT);
 
         assertThat(thanStarting).isCompletedWithValue(true);
         assertThat(thanWorking).isCompletedWithValue(false);

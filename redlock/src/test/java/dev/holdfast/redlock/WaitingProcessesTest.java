@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -32,9 +32,9 @@ class WaitingProcessesTest {
             for (int i = 0; i <= waiters; i++) {
                 int number = i;
                 processes.add(new VirtualProcess(nodes));
-                var _ = ask(nodes.client("p" + i, LEASE, processes.getLast()), KEY, Contender.FOREVER)
+                var _ = acquireAsync(nodes.client("p" + i, LEASE, processes.getLast()), KEY, Contender.FOREVER)
                         .thenAccept(result -> serve(number, ((Acquisition.Acquired) result).lease()));
-                nodes.pass(Duration.ofMillis(101)); // Their wall clocks differ by up to 100 ms.
+                nodes.advance(Duration.ofMillis(101)); // Their wall clocks differ by up to 100 ms.
             }
         }
 
@@ -51,7 +51,7 @@ class WaitingProcessesTest {
     }
 
     static LongStream seeds() {
-        return LongStream.range(0, Extent.of(10, 100));
+        return LongStream.range(0, SampleSize.of(10, 100));
     }
 
     @Test
@@ -60,7 +60,7 @@ class WaitingProcessesTest {
         long before = crowd.nodes.requests() + crowd.nodes.notifications();
 
         crowd.leases.getFirst().release();
-        crowd.nodes.pass(Duration.ofMillis(400));
+        crowd.nodes.advance(Duration.ofMillis(400));
 
         assertThat(crowd.served).hasSize(101).isSorted();
         // If all were subscribed, the node would send 100 notifications for each hand-over on average.
@@ -75,12 +75,12 @@ class WaitingProcessesTest {
         crowd.keeper = crowd.nodes.random.nextInt(5, 40);
         crowd.leases.getFirst().release();
         for (int step = 0; step < 100 && !crowd.served.contains(crowd.keeper); step++) {
-            crowd.nodes.pass(MOMENT);
+            crowd.nodes.advance(MOMENT);
         }
 
         crowd.processes.subList(crowd.keeper + 1, 80).forEach(VirtualProcess::kill);
         crowd.leases.getLast().release();
-        crowd.nodes.pass(Duration.ofMillis(3 * 128 + 16)); // Two polls and its turn, with their round trips.
+        crowd.nodes.advance(Duration.ofMillis(3 * 128 + 16)); // Two polls and its turn, with their round trips.
 
         assertThat(crowd.served).endsWith(80);
     }
@@ -94,18 +94,18 @@ class WaitingProcessesTest {
         for (int fault = 0; fault < 30; fault++) {
             VirtualProcess victim = crowd.processes.get(random.nextInt(61));
             switch (random.nextInt(3)) {
-                case 0 -> victim.freeze(true);
-                case 1 -> victim.cutOff(true);
-                default -> crowd.nodes.full(0, random.nextBoolean());
+                case 0 -> victim.setFrozen(true);
+                case 1 -> victim.setCutOff(true);
+                default -> crowd.nodes.setFull(0, random.nextBoolean());
             }
-            crowd.nodes.after(random.nextLong(LEASE.toNanos()), () -> {
-                victim.cutOff(false);
-                victim.freeze(false);
+            crowd.nodes.schedule(random.nextLong(LEASE.toNanos()), () -> {
+                victim.setCutOff(false);
+                victim.setFrozen(false);
             });
-            crowd.nodes.pass(MOMENT);
+            crowd.nodes.advance(MOMENT);
         }
-        crowd.nodes.full(0, false);
-        crowd.nodes.pass(LEASE.multipliedBy(4));
+        crowd.nodes.setFull(0, false);
+        crowd.nodes.advance(LEASE.multipliedBy(4));
 
         assertThat(crowd.served).hasSize(61);
         assertThat(crowd.overlaps).isZero();
@@ -122,7 +122,7 @@ class WaitingProcessesTest {
             }
             for (int step = 0; step < 1000; step++) {
                 var isWaiting = other.isBetterWaiting(KEY, 0, Standing.STARTING);
-                crowd.nodes.pass(LEASE.dividedBy(100));
+                crowd.nodes.advance(LEASE.dividedBy(100));
                 assertThat(isWaiting).isCompletedWithValue(waiters == 1);
             }
             requests[waiters] = crowd.nodes.requests();

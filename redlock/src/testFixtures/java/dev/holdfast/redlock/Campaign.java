@@ -14,7 +14,7 @@ import java.util.function.LongFunction;
 /** Runs many simulated schedules on a few threads, and summarizes the results. */
 final class Campaign {
 
-    private static final int MOST_FAILURES = 20;
+    private static final int MAX_FAILURES = 20;
 
     private final Statistics statistics = new Statistics();
     private final Map<Integer, Long> schedulesByNodes = new TreeMap<>();
@@ -49,7 +49,7 @@ final class Campaign {
     }
 
     private synchronized boolean mayContinue() {
-        return failures.size() < MOST_FAILURES;
+        return failures.size() < MAX_FAILURES;
     }
 
     private void add(Settings settings) {
@@ -66,12 +66,12 @@ final class Campaign {
             leases += (double) simulation.now / simulation.settings.lease;
             if (!failure.isEmpty()) {
                 failures.add("%s, at %.6f ms%n  %s%n  replay: -Dsimulation.seed=%d -Dtest=%s"
-                        .formatted(failure, simulation.now / 1e6, settings, settings.seed, replayedBy(settings)));
+                        .formatted(failure, simulation.now / 1e6, settings, settings.seed, replayOptions(settings)));
             }
         }
     }
 
-    private static String replayedBy(Settings settings) {
+    private static String replayOptions(Settings settings) {
         if (settings.admitsEarly) {
             return "EarlyAdmissionTest#oneSchedule";
         }

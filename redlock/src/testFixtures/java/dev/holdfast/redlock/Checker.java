@@ -44,46 +44,46 @@ final class Checker {
 
     /** The observed state of one lock. Each slot is a separate lock. */
     private static final class LockState {
-        private final List<Belief> beliefs = new ArrayList<>();
-        private final Map<String, Sent> sent = new HashMap<>();
+        private final List<ReliedOnLease> reliedOnLeases = new ArrayList<>();
+        private final Map<String, SentAcquisition> sent = new HashMap<>();
         private final Map<String, long[]> stored = new HashMap<>();
         /** How long the nodes protect the record of each attempt, by the fastest clock. */
-        private final Map<String, Backing> backed = new HashMap<>();
+        private final Map<String, RecordProtection> protectionByAttempt = new HashMap<>();
 
-        private @Nullable Belief latest;
+        private @Nullable ReliedOnLease latest;
         private long largestToken;
         private long writtenToResource;
         private long heldAt = Long.MIN_VALUE;
     }
 
     /** The state when an acquisition sent its first request. */
-    private record Sent(long at, long largestTokenBefore) {}
+    private record SentAcquisition(long at, long largestTokenBefore) {}
 
-    private static final class Backing {
-        private final long[] byNode;
+    private static final class RecordProtection {
+        private final long[] protectedUntilByNode;
         /** Until then, a quorum of nodes protects the record. */
-        private long byQuorum = Long.MIN_VALUE / 2;
+        private long protectedByQuorumUntil = Long.MIN_VALUE / 2;
 
-        Backing(int nodes) {
-            byNode = new long[nodes];
-            Arrays.fill(byNode, byQuorum);
+        RecordProtection(int nodes) {
+            protectedUntilByNode = new long[nodes];
+            Arrays.fill(protectedUntilByNode, protectedByQuorumUntil);
         }
 
         void extend(int slot, long until) {
-            if (until > byNode[slot]) {
-                byNode[slot] = until;
-                long[] sorted = byNode.clone();
+            if (until > protectedUntilByNode[slot]) {
+                protectedUntilByNode[slot] = until;
+                long[] sorted = protectedUntilByNode.clone();
                 Arrays.sort(sorted);
-                byQuorum = sorted[(sorted.length - 1) / 2];
+                protectedByQuorumUntil = sorted[(sorted.length - 1) / 2];
             }
         }
     }
 
-    private static final class Belief {
+    private static final class ReliedOnLease {
         private final SimApp app;
         private final SimHost host;
         private final String attempt;
-        private final Duration longestPromise;
+        private final Duration maxRequestedValidity;
         /** The process and its lease. They change when the next process resumes the lease. */
         private int boot;
 
@@ -93,37 +93,37 @@ final class Checker {
         /**
          * By the boot-time clock, which always stays within the allowed drift. The application may have no other clock.
          */
-        private long until;
+        private long validUntil;
 
         private boolean lapsed;
         private boolean vanished;
         private long heldAt;
         private Departure departure = Departure.VANISHED;
 
-        Belief(SimApp app, Lease lease, Duration longestPromise) {
+        ReliedOnLease(SimApp app, Lease lease, Duration maxRequestedValidity) {
             this.app = app;
             this.host = app.host();
             this.attempt = app.sent(lease).attempt;
-            this.boot = host.boot;
+            this.boot = host.processNumber;
             this.lease = lease;
-            this.longestPromise = longestPromise;
+            this.maxRequestedValidity = maxRequestedValidity;
         }
 
         boolean isOfRunningProcess() {
-            return boot == host.boot;
+            return boot == host.processNumber;
         }
 
         /** Requests a promise. Returns false if the promise delays a hand-over that has begun. */
-        boolean ask(long now) {
+        boolean requestValidity(long now) {
             heldAt = now;
             long left = left();
-            long promised = app.promise(lease, longestPromise).toNanos();
-            until += Math.max(0, promised - left);
+            long promised = app.requestValidity(lease, maxRequestedValidity).toNanos();
+            validUntil += Math.max(0, promised - left);
             return (lease.isPromising() && !wasHandingOver) || promised == 0 || promised <= left;
         }
 
         long left() {
-            return until - host.tick().boottime();
+            return validUntil - host.tick().boottime();
         }
 
         boolean believes() {
@@ -145,95 +145,95 @@ final class Checker {
 
     /** Checks an internal rule. Skipped if only the effects on applications count. */
     private void requireInternal(boolean holds, Invariant invariant, String otherwise) {
-        require(holds || simulation.onlyOutcomes, invariant, otherwise);
+        require(holds || simulation.checksOnlyOutcomes, invariant, otherwise);
     }
 
     // ------ events
 
-    void sent(int lock, String attempt) {
+    void onSent(int lock, String attempt) {
         LockState seen = observed[lock];
-        seen.sent.putIfAbsent(attempt, new Sent(simulation.now, seen.largestToken));
+        seen.sent.putIfAbsent(attempt, new SentAcquisition(simulation.now, seen.largestToken));
     }
 
     boolean wasSentSince(int lock, String attempt, long time) {
-        Sent sent = observed[lock].sent.get(attempt);
-        return sent != null && sent.at >= time;
+        SentAcquisition sentAcquisition = observed[lock].sent.get(attempt);
+        return sentAcquisition != null && sentAcquisition.at >= time;
     }
 
-    void stored(String lock, int slot, long number, String owner) {
+    void onTokenStored(String lock, int slot, long number, String owner) {
         observed[Settings.entry(lock)].stored.computeIfAbsent(owner, _ -> new long[simulation.settings.nodes])[slot] =
                 number;
     }
 
     /** A node has stored an attempt's record. The request was sent at {@code sentAt}. */
-    void written(String lock, int slot, String attempt, long sentAt, long leaseMillis) {
+    void onRecordWritten(String lock, int slot, String attempt, long sentAt, long leaseMillis) {
         observed[Settings.entry(lock)]
-                .backed
-                .computeIfAbsent(attempt, _ -> new Backing(simulation.settings.nodes))
+                .protectionByAttempt
+                .computeIfAbsent(attempt, _ -> new RecordProtection(simulation.settings.nodes))
                 .extend(slot, sentAt + (long) (leaseMillis * 1_000_000 / (1 + simulation.settings.drift)));
     }
 
     /** A node in quarantine has stored a renewal. It backs the attempt only if it has done so without a break. */
-    void extended(String lock, int slot, String attempt, long sentAt, long leaseMillis) {
-        Backing backing = observed[Settings.entry(lock)].backed.get(attempt);
-        if (backing != null && simulation.now <= backing.byNode[slot]) {
+    void onVoteExtended(String lock, int slot, String attempt, long sentAt, long leaseMillis) {
+        RecordProtection recordProtection = observed[Settings.entry(lock)].protectionByAttempt.get(attempt);
+        if (recordProtection != null && simulation.now <= recordProtection.protectedUntilByNode[slot]) {
             simulation.statistics.add(Count.EXTENSIONS);
-            written(lock, slot, attempt, sentAt, leaseMillis);
+            onRecordWritten(lock, slot, attempt, sentAt, leaseMillis);
         }
     }
 
-    void acquired(SimApp app, Lease lease) {
+    void onAcquired(SimApp app, Lease lease) {
         simulation.statistics.add(Count.HOLDS);
-        LockState seen = observed[app.entry(lease)];
+        LockState seen = observed[app.entryIndex(lease)];
         long token = lease.fencingToken();
         simulation.trace(app.host().index, token);
         simulation.log("host", app.host().index, "holds with " + token, lease.validFor());
         require(token != seen.largestToken, I2, "token " + token + " was given twice");
         require(token > seen.largestToken, I4, "token " + token + " after " + seen.largestToken);
         seen.largestToken = token;
-        Sent sent = seen.sent.get(app.sent(lease).attempt);
-        require(sent != null && token > sent.largestTokenBefore, I3, "the token is not above all earlier ones");
-        checkAcknowledged(app, lease, seen, sent == null ? 0 : simulation.now - sent.at);
+        SentAcquisition sentAcquisition = seen.sent.get(app.sent(lease).attempt);
+        require(sentAcquisition != null && token > sentAcquisition.largestTokenBefore, I3, "the token is not above all earlier ones");
+        checkAcknowledged(app, lease, seen, sentAcquisition == null ? 0 : simulation.now - sentAcquisition.at);
         require(token > seen.writtenToResource, I13, "the resource refused a new holder");
         seen.writtenToResource = token;
         if (app.sent(lease).dirty && !app.lock().lockDelay().isZero()) {
-            simulation.statistics.add(Count.DELAYED);
+            simulation.statistics.add(Count.LOCK_DELAY_WAITS);
         }
-        checkDelay(app, app.sent(lease).dirty, seen.latest);
-        Belief belief = new Belief(app, lease, simulation.settings.longestPromise);
-        belief.ask(simulation.now);
-        checkBacked(seen, belief);
-        seen.beliefs.add(belief);
-        seen.latest = belief;
+        checkLockDelay(app, app.sent(lease).dirty, seen.latest);
+        ReliedOnLease reliedOnLease = new ReliedOnLease(app, lease, simulation.settings.maxRequestedValidity);
+        reliedOnLease.requestValidity(simulation.now);
+        checkQuorumProtects(seen, reliedOnLease);
+        seen.reliedOnLeases.add(reliedOnLease);
+        seen.latest = reliedOnLease;
     }
 
     /**
      * The next process has resumed a lease. The application's belief goes on, and so do all its checks. The object of
      * the crashed process still reads the clocks, so it knows what would be left if that process had only paused.
      */
-    void resumed(SimApp app, Lease last, Lease lease) {
+    void onResumed(SimApp app, Lease last, Lease lease) {
         simulation.statistics.add(Count.RESUMED);
         simulation.log("host", app.host().index, "resumes " + lease.fencingToken(), lease.validFor());
-        LockState seen = observed[app.entry(lease)];
+        LockState seen = observed[app.entryIndex(lease)];
         require(lease.fencingToken() == last.fencingToken(), "a resumed lease has another token");
         requireInternal(last.isHeld(), I8, "a lease that had ended is resumed");
         requireInternal(lease.validFor().equals(last.validFor()), I9, "a restart changed the validity");
-        Belief belief = seen.latest;
-        if (belief == null || belief.lease != last) {
+        ReliedOnLease reliedOnLease = seen.latest;
+        if (reliedOnLease == null || reliedOnLease.lease != last) {
             throw new Violation(I4, "token " + lease.fencingToken() + " is resumed after token " + seen.largestToken);
         }
-        belief.wasHandingOver |= !last.isPromising();
-        belief.boot = app.host().boot;
-        belief.lease = lease;
-        if (!seen.beliefs.contains(belief)) {
-            seen.beliefs.add(belief);
+        reliedOnLease.wasHandingOver |= !last.isPromising();
+        reliedOnLease.boot = app.host().processNumber;
+        reliedOnLease.lease = lease;
+        if (!seen.reliedOnLeases.contains(reliedOnLease)) {
+            seen.reliedOnLeases.add(reliedOnLease);
         }
-        ask(seen, app.host());
+        requestValidity(seen, app.host());
     }
 
     /** The engine had the lease, and has not resumed it. In its last 5 ms a lease counts as lost. */
-    void notResumed(Lease last) {
-        simulation.statistics.add(Count.TOO_LATE);
+    void onNotResumed(Lease last) {
+        simulation.statistics.add(Count.SAVED_LEASES_EXPIRED);
         require(last.validFor().toNanos() <= 5_000_000, "a lease that was still valid is not resumed");
     }
 
@@ -244,7 +244,7 @@ final class Checker {
     }
 
     /** {@code lockDelay} follows a holder that vanished, and no other holder. */
-    private void checkDelay(SimApp app, boolean isDirty, @Nullable Belief before) {
+    private void checkLockDelay(SimApp app, boolean isDirty, @Nullable ReliedOnLease before) {
         Settings settings = simulation.settings;
         long delay = app.lock().lockDelay().toNanos();
         if (before == null || delay == 0) {
@@ -253,15 +253,15 @@ final class Checker {
         if (before.departure == Departure.VANISHED && settings.rememberVanished()) {
             require(simulation.now - before.heldAt >= delay * 0.85, "lockDelay was skipped after a holder vanished");
         }
-        if (before.departure == Departure.IN_ORDER && settings.focus == Settings.Focus.CALM && !settings.isMistaken()) {
+        if (before.departure == Departure.IN_ORDER && settings.focus == Settings.FaultFocus.CALM && !settings.isMisconfigured()) {
             require(!isDirty, "lockDelay followed an orderly release");
         }
     }
 
     /** A holder that never releases its lease counts as vanished. */
-    void released(Lease lease, Departure departure) {
+    void onReleased(Lease lease, Departure departure) {
         for (LockState seen : observed) {
-            Belief latest = seen.latest;
+            ReliedOnLease latest = seen.latest;
             if (latest != null && latest.lease == lease) {
                 latest.departure = departure;
                 latest.heldAt = simulation.now;
@@ -270,26 +270,26 @@ final class Checker {
     }
 
     /** The application requests no more promises. */
-    void vanished(Lease lease) {
+    void onVanished(Lease lease) {
         for (LockState seen : observed) {
-            seen.beliefs.stream().filter(belief -> belief.lease == lease).forEach(belief -> belief.vanished = true);
+            seen.reliedOnLeases.stream().filter(reliedOnLease -> reliedOnLease.lease == lease).forEach(reliedOnLease -> reliedOnLease.vanished = true);
         }
     }
 
     /** A contender with {@link WaitMode.WhileVanished} has its result. */
-    void watched(SimApp app, long took) {
+    void onWatchEnded(SimApp app, long took) {
         Settings settings = simulation.settings;
-        double lease = settings.longest.toNanos(); // A renewal may have extended the lease.
+        double lease = settings.maxLeaseDuration.toNanos(); // A renewal may have extended the lease.
         long delay = app.lock().lockDelay().toNanos();
         require(
-                settings.focus != Settings.Focus.CALM
+                settings.focus != Settings.FaultFocus.CALM
                         || settings.mistake.isPresent()
                         || took <= 1.25 * lease + 1.25 * delay,
                 "a wait for a vanished holder took longer than a lease");
     }
 
     private void checkAcknowledged(SimApp app, Lease lease, LockState seen, long took) {
-        SimApp.Sent attempt = app.sent(lease);
+        SimApp.SentAcquisition attempt = app.sent(lease);
         Settings settings = simulation.settings;
         int storedBy = 0;
         for (long number : seen.stored.getOrDefault(attempt.attempt, new long[0])) {
@@ -309,14 +309,14 @@ final class Checker {
     }
 
     /** The application has stopped its work, and releases the lease next. */
-    void stopped(SimApp app, Lease lease) {
+    void onStopped(SimApp app, Lease lease) {
         simulation.log("host", app.host().index, "stops " + lease.fencingToken(), lease.validFor());
         for (LockState seen : observed) {
-            seen.beliefs.removeIf(belief -> belief.lease == lease);
+            seen.reliedOnLeases.removeIf(reliedOnLease -> reliedOnLease.lease == lease);
         }
     }
 
-    void crashed(SimHost host) {
+    void onCrashed(SimHost host) {
         // The beliefs stay, because the application does not notice the crash.
         for (LockState seen : observed) {
             note(seen, host);
@@ -324,44 +324,44 @@ final class Checker {
     }
 
     /** Call this before each event of a process. A lease that has lapsed by now must never be held again. */
-    void before(SimHost host) {
+    void beforeEvent(SimHost host) {
         for (LockState seen : observed) {
             note(seen, host);
         }
     }
 
     private static void note(LockState seen, SimHost host) {
-        for (int i = 0; i < seen.beliefs.size(); i++) {
-            Belief belief = seen.beliefs.get(i);
-            if (belief.host == host && belief.isOfRunningProcess() && !belief.lease.isHeld()) {
-                belief.lapsed = true;
+        for (int i = 0; i < seen.reliedOnLeases.size(); i++) {
+            ReliedOnLease reliedOnLease = seen.reliedOnLeases.get(i);
+            if (reliedOnLease.host == host && reliedOnLease.isOfRunningProcess() && !reliedOnLease.lease.isHeld()) {
+                reliedOnLease.lapsed = true;
             }
         }
     }
 
-    void after(SimHost host) {
+    void afterEvent(SimHost host) {
         simulation.statistics.add(Count.EVENTS);
         for (LockState seen : observed) {
-            if (!seen.beliefs.isEmpty()) {
-                ask(seen, host);
-                if (seen.beliefs.size() > 1) {
+            if (!seen.reliedOnLeases.isEmpty()) {
+                requestValidity(seen, host);
+                if (seen.reliedOnLeases.size() > 1) {
                     checkExclusion(seen);
                 }
             }
         }
     }
 
-    private void ask(LockState seen, SimHost host) {
-        for (int i = 0; i < seen.beliefs.size(); i++) {
-            Belief belief = seen.beliefs.get(i);
-            if (belief.host == host && belief.isOfRunningProcess() && belief.lease.isHeld()) {
-                requireInternal(!belief.lapsed, I8, "a lease that had lapsed is held again");
-                if (!belief.vanished) {
-                    require(belief.ask(simulation.now), "a promise was extended after a hand-over had begun");
-                    checkBacked(seen, belief);
+    private void requestValidity(LockState seen, SimHost host) {
+        for (int i = 0; i < seen.reliedOnLeases.size(); i++) {
+            ReliedOnLease reliedOnLease = seen.reliedOnLeases.get(i);
+            if (reliedOnLease.host == host && reliedOnLease.isOfRunningProcess() && reliedOnLease.lease.isHeld()) {
+                requireInternal(!reliedOnLease.lapsed, I8, "a lease that had lapsed is held again");
+                if (!reliedOnLease.vanished) {
+                    require(reliedOnLease.requestValidity(simulation.now), "a promise was extended after a hand-over had begun");
+                    checkQuorumProtects(seen, reliedOnLease);
                 }
                 seen.heldAt = simulation.now;
-                long token = belief.lease.fencingToken();
+                long token = reliedOnLease.lease.fencingToken();
                 if (token != seen.largestToken) {
                     throw new Violation(I4, "token " + token + " is held after token " + seen.largestToken);
                 }
@@ -370,28 +370,28 @@ final class Checker {
     }
 
     /** A quorum of nodes must protect the record until the promise has run out on the slowest clock. */
-    private void checkBacked(LockState seen, Belief belief) {
+    private void checkQuorumProtects(LockState seen, ReliedOnLease reliedOnLease) {
         Settings settings = simulation.settings;
-        Backing backing = seen.backed.get(belief.attempt);
+        RecordProtection recordProtection = seen.protectionByAttempt.get(reliedOnLease.attempt);
         requireInternal(
-                backing != null && simulation.now + belief.left() / (1 - settings.drift) <= backing.byQuorum + 1,
+                recordProtection != null && simulation.now + reliedOnLease.left() / (1 - settings.drift) <= recordProtection.protectedByQuorumUntil + 1,
                 I9,
                 "no quorum backs the validity that an application received");
     }
 
     private void checkExclusion(LockState seen) {
-        Belief holder = null;
-        for (Iterator<Belief> each = seen.beliefs.iterator(); each.hasNext(); ) {
-            Belief belief = each.next();
-            if (belief.believes()) {
+        ReliedOnLease holder = null;
+        for (Iterator<ReliedOnLease> each = seen.reliedOnLeases.iterator(); each.hasNext(); ) {
+            ReliedOnLease reliedOnLease = each.next();
+            if (reliedOnLease.believes()) {
                 if (holder != null) {
                     throw new Violation(
                             I1,
                             "two holders: host" + holder.host.index + " with token " + holder.lease.fencingToken()
-                                    + " and host" + belief.host.index + " with token " + belief.lease.fencingToken());
+                                    + " and host" + reliedOnLease.host.index + " with token " + reliedOnLease.lease.fencingToken());
                 }
-                holder = belief;
-            } else if (!belief.isOfRunningProcess() || !belief.lease.isHeld()) {
+                holder = reliedOnLease;
+            } else if (!reliedOnLease.isOfRunningProcess() || !reliedOnLease.lease.isHeld()) {
                 each.remove();
             }
         }

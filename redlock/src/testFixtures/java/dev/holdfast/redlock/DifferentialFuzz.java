@@ -20,13 +20,13 @@ final class DifferentialFuzz {
     private static final String[] ENTRIES = {"", "u 1", "u 2", "u 2 3", "uu 1", "u.dub 1", "u-% 1", "v 1"};
     private static final Departure[] DEPARTURES = Departure.values();
     private static final long[] LEASES = {1000, 2000, 5000};
-    private static final long KEPT = 600_000;
+    private static final long KEEP_MILLIS = 600_000;
 
     private final long seed;
     private final Random random;
     private final LockNodeContract contract;
     private final InMemoryLockNode model = new InMemoryLockNode();
-    private final ArrayDeque<String> last = new ArrayDeque<>();
+    private final ArrayDeque<String> recentRequests = new ArrayDeque<>();
     private int nonces;
 
     DifferentialFuzz(long seed, LockNodeContract contract) {
@@ -45,8 +45,8 @@ final class DifferentialFuzz {
                 if (random.nextInt(40) == 0 || i == 0) {
                     recover();
                 }
-                compare(random.nextInt(30) == 0 ? onNode() : onLock());
-            } catch (NoAnswerInTime _) {
+                compare(random.nextInt(30) == 0 ? randomNodeRequest() : randomLockRequest());
+            } catch (ResponseTimeout _) {
                 // The machine is busy, so it is unknown whether the node carried out the request. Continues with two
                 // empty nodes.
                 assertThat(++silences).isLessThan(requests / 100);
@@ -60,28 +60,28 @@ final class DifferentialFuzz {
         contract.wipe();
     }
 
-    private Reply ask(Request request) throws NoAnswerInTime {
+    private Reply sendRequest(Request request) throws ResponseTimeout {
         Reply reply = contract.askOnce(request);
         if (reply instanceof Reply.Unreachable) {
-            throw new NoAnswerInTime();
+            throw new ResponseTimeout();
         }
         return reply;
     }
 
-    private void compare(Request request) throws NoAnswerInTime {
+    private void compare(Request request) throws ResponseTimeout {
         Reply expected = model.apply(request);
-        Reply actual = ask(request);
-        last.add(request + " -> " + actual);
-        if (last.size() > 12) {
-            last.remove();
+        Reply actual = sendRequest(request);
+        recentRequests.add(request + " -> " + actual);
+        if (recentRequests.size() > 12) {
+            recentRequests.remove();
         }
-        assertThat(comparable(actual))
-                .as("seed %d, reply to the last of these requests:%n%s", seed, String.join("\n", last))
-                .isEqualTo(comparable(expected));
+        assertThat(normalize(actual))
+                .as("seed %d, reply to the last of these requests:%n%s", seed, String.join("\n", recentRequests))
+                .isEqualTo(normalize(expected));
     }
 
     /** Removes everything that may differ between two nodes, such as run ids, nonces and texts for people. */
-    private static Reply comparable(Reply reply) {
+    private static Reply normalize(Reply reply) {
         return switch (reply) {
             case Reply.NoVote _ -> reply.equals(Reply.NoVote.STORED) ? reply : new Reply.NoVote("");
             case Reply.Admitted admitted -> new Reply.Admitted("", "", admitted.max());
@@ -90,7 +90,7 @@ final class DifferentialFuzz {
             // The nodes' clocks differ, so only the time that an entry was written with can be compared.
             case Reply.Listed(var entries) -> {
                 Map<String, Long> rounded = new TreeMap<>(entries);
-                rounded.replaceAll((_, left) -> Math.ceilDiv(left, KEPT));
+                rounded.replaceAll((_, left) -> Math.ceilDiv(left, KEEP_MILLIS));
                 yield new Reply.Listed(rounded);
             }
             default -> reply;
@@ -98,21 +98,21 @@ final class DifferentialFuzz {
     }
 
     /** Admits both nodes if they have lost their memory. */
-    private void recover() throws NoAnswerInTime {
+    private void recover() throws ResponseTimeout {
         Request.Status status = new Request.Status("n" + ++nonces);
         Reply expected = model.apply(status);
         Reply actual = contract.ask(status);
-        assertThat(comparable(actual)).as("seed %d", seed).isEqualTo(comparable(expected));
+        assertThat(normalize(actual)).as("seed %d", seed).isEqualTo(normalize(expected));
         if (expected instanceof Reply.Forgotten mine && actual instanceof Reply.Forgotten theirs) {
             long floor = random.nextInt(3) * 40L;
             boolean durable = random.nextBoolean();
             model.apply(new Request.Admit(mine.run(), mine.nonce(), floor, 60_000, durable));
-            ask(new Request.Admit(theirs.run(), theirs.nonce(), floor, 60_000, durable));
+            sendRequest(new Request.Admit(theirs.run(), theirs.nonce(), floor, 60_000, durable));
             compare(new Request.Status("n" + ++nonces)); // The connection learns the new marker from this reply.
         }
     }
 
-    private Request onNode() {
+    private Request randomNodeRequest() {
         return switch (random.nextInt(3)) {
             case 0 -> new Request.Status("n" + ++nonces);
             case 1 -> new Request.Readmit(random.nextBoolean() ? "" : "other", random.nextInt(50));
@@ -120,7 +120,7 @@ final class DifferentialFuzz {
         };
     }
 
-    private Request onLock() {
+    private Request randomLockRequest() {
         String lock = LOCKS[random.nextInt(LOCKS.length)];
         String attempt = ATTEMPTS[random.nextInt(ATTEMPTS.length)];
         String waiter = WAITERS[random.nextInt(WAITERS.length)];
@@ -128,7 +128,7 @@ final class DifferentialFuzz {
         long operation = at.attempt().equals(attempt) ? Math.max(1, at.operation() - 1 + random.nextInt(4)) : 1;
         long lease = LEASES[random.nextInt(LEASES.length)];
         long keep = random.nextBoolean() ? 0 : 3_600_000;
-        long number = Math.max(0, at.number() - 2 + random.nextInt(5));
+        long number = Math.max(0, at.token() - 2 + random.nextInt(5));
         return switch (random.nextInt(11)) {
             case 0, 1, 2 ->
                 new Request.Acquire(lock, attempt, operation, lease, keep, witness(at), waiter, hint(number));
@@ -145,10 +145,10 @@ final class DifferentialFuzz {
                         300,
                         random.nextInt(4) == 0 ? 0 : number);
             case 7 -> new Request.Observe(lock, waiter, 600_000);
-            case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEPT, number);
+            case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEEP_MILLIS, number);
             case 9 ->
                 new Request.Enlist(
-                        lock + "#pods", ENTRIES[random.nextInt(ENTRIES.length)], KEPT * (1 + random.nextInt(3)));
+                        lock + "#pods", ENTRIES[random.nextInt(ENTRIES.length)], KEEP_MILLIS * (1 + random.nextInt(3)));
             default -> waiter.isEmpty() ? new Request.Observe(lock, "", 0) : new Request.Withdraw(lock, waiter);
         };
     }
@@ -175,7 +175,7 @@ final class DifferentialFuzz {
         };
     }
 
-    private static final class NoAnswerInTime extends Exception {
+    private static final class ResponseTimeout extends Exception {
         private static final long serialVersionUID = 1;
     }
 }

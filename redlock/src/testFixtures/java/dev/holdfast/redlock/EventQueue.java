@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 final class EventQueue {
 
     private long[] times = new long[256];
-    private long[] orders = new long[256];
+    private long[] sequenceNumbers = new long[256];
     private @Nullable Runnable[] events = new @Nullable Runnable[256];
     private int size;
-    private long arrivals;
+    private long nextSequenceNumber;
 
     boolean isEmpty() {
         return size == 0;
@@ -24,10 +24,10 @@ final class EventQueue {
     void add(long time, Runnable event) {
         if (size == times.length) {
             times = Arrays.copyOf(times, 2 * size);
-            orders = Arrays.copyOf(orders, 2 * size);
+            sequenceNumbers = Arrays.copyOf(sequenceNumbers, 2 * size);
             events = Arrays.copyOf(events, 2 * size);
         }
-        long order = arrivals++;
+        long order = nextSequenceNumber++;
         int at = size++;
         while (at > 0) {
             int parent = (at - 1) / 2;
@@ -44,7 +44,7 @@ final class EventQueue {
         Runnable first = Objects.requireNonNull(events[0]);
         size--;
         long time = times[size];
-        long order = orders[size];
+        long order = sequenceNumbers[size];
         Runnable last = Objects.requireNonNull(events[size]);
         events[size] = null;
         if (size > 0) {
@@ -54,10 +54,10 @@ final class EventQueue {
                 if (child >= size) {
                     break;
                 }
-                if (child + 1 < size && isBefore(times[child + 1], orders[child + 1], times[child], orders[child])) {
+                if (child + 1 < size && isBefore(times[child + 1], sequenceNumbers[child + 1], times[child], sequenceNumbers[child])) {
                     child++;
                 }
-                if (!isBefore(times[child], orders[child], time, order)) {
+                if (!isBefore(times[child], sequenceNumbers[child], time, order)) {
                     break;
                 }
                 move(child, at);
@@ -74,13 +74,13 @@ final class EventQueue {
 
     private void move(int from, int to) {
         times[to] = times[from];
-        orders[to] = orders[from];
+        sequenceNumbers[to] = sequenceNumbers[from];
         events[to] = events[from];
     }
 
     private void put(int at, long time, long order, Runnable event) {
         times[at] = time;
-        orders[at] = order;
+        sequenceNumbers[at] = order;
         events[at] = event;
     }
 }

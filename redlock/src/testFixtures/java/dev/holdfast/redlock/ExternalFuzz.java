@@ -19,15 +19,15 @@ import java.util.stream.IntStream;
  */
 public final class ExternalFuzz {
 
-    private static final int OWN = 1;
+    private static final int OWN_NODE_INDEX = 1;
     private static final List<String> SERVERS = List.of("-", "x", "y.1.2", "own", "own");
-    private static final long LONG = 600_000;
+    private static final long LONG_MILLIS = 600_000;
 
     private final long seed;
     private final Random random;
     private final ExternalNode node;
     private final Runnable wipe;
-    private final NodeState model = new NodeState(NodeRules.ALL, "1", (_, _) -> {});
+    private final NodeState model = new NodeState(NodeRules.DEFAULT, "1", (_, _) -> {});
     private Sight expected = Sight.without(new Reply.Stale());
     private Sight actual = expected;
     /** Each server has its own nonces. Both lists have them in the same order. */
@@ -51,13 +51,13 @@ public final class ExternalFuzz {
                 wipe.run();
                 model.wipe();
             }
-            look(step);
-            changes += change(step) ? 1 : 0;
+            compareProbe(step);
+            changes += compareChange(step) ? 1 : 0;
         }
         return changes;
     }
 
-    private void look(int step) {
+    private void compareProbe(int step) {
         List<String> reached = IntStream.range(0, 3)
                 .mapToObj(_ -> random.nextInt(8) == 0 ? anyServer() : Look.NOBODY)
                 .toList();
@@ -67,19 +67,19 @@ public final class ExternalFuzz {
                 "n" + step,
                 true,
                 reached.stream().map(server -> named(server, last)).toList(),
-                LONG,
+                LONG_MILLIS,
                 signature,
                 clusters);
         CompletableFuture<Sight> answer = new CompletableFuture<>();
         node.look(look.apply(actual), answer::complete);
-        expected = model.external.look(look.apply(expected), 0);
+        expected = model.external.probe(look.apply(expected), 0);
         actual = answer.join();
-        assertThat(comparable(actual, nodeNonces))
+        assertThat(normalize(actual, nodeNonces))
                 .as("seed %d, step %d: %s", seed, step, actual)
-                .isEqualTo(comparable(expected, modelNonces));
+                .isEqualTo(normalize(expected, modelNonces));
     }
 
-    private boolean change(int step) {
+    private boolean compareChange(int step) {
         int kind = random.nextInt(5);
         List<Member> any = IntStream.range(0, 3)
                 .mapToObj(_ -> new Member(random.nextInt(6), anyServer()))
@@ -105,7 +105,7 @@ public final class ExternalFuzz {
         node.change(change.apply(actual), changed::complete);
         assertThat(changed.join())
                 .as("seed %d, step %d: %s after %s", seed, step, change.apply(actual), actual)
-                .isEqualTo(model.external.change(OWN, change.apply(expected), 0));
+                .isEqualTo(model.external.change(OWN_NODE_INDEX, change.apply(expected), 0));
         return changed.join();
     }
 
@@ -117,7 +117,7 @@ public final class ExternalFuzz {
         return server.equals("own") && !last.generation().isEmpty() ? last.generation() : server;
     }
 
-    private static List<Object> comparable(Sight sight, List<String> nonces) {
+    private static List<Object> normalize(Sight sight, List<String> nonces) {
         if (!nonces.contains(sight.generation())) {
             nonces.add(sight.generation());
         }

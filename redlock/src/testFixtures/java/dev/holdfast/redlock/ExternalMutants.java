@@ -34,7 +34,7 @@ final class ExternalMutants {
                                 return signed > 0;
                             }
                         })
-                        .after(Mistake.LISTS_DIFFER),
+                        .after(AddressMisconfiguration.LISTS_DIFFER),
                 ofClient("a cluster that is added must agree for the whole quarantine", s -> new SimRules(s) {
                     @Override
                     boolean keepsAgreement(List<String> asked, List<String> clusters) {
@@ -53,7 +53,7 @@ final class ExternalMutants {
                                 return false;
                             }
                         })
-                        .after(Mistake.ONE_DIFFERS),
+                        .after(AddressMisconfiguration.ONE_DIFFERS),
                 ofClient("a server that another voter does not record does not count", s -> new SimRules(s) {
                     @Override
                     boolean isUnconfirmed(Member server, Member recorded, Member voter) {
@@ -78,14 +78,14 @@ final class ExternalMutants {
                                 return true;
                             }
                         })
-                        .after(Mistake.REPLICA),
+                        .after(AddressMisconfiguration.REPLICA),
                 ofNode("a new replication id ends the nonce", s -> new SimNodeRules(s) {
                             @Override
                             boolean keepsNonce(String nonce, String replicationId) {
                                 return true;
                             }
                         })
-                        .after(Mistake.REPLICA),
+                        .after(AddressMisconfiguration.REPLICA),
                 ofNode("a server is admitted with the records that were watched", s -> new SimNodeRules(s) {
                     @Override
                     boolean isWatchedRecord(Members own, Members watched) {

@@ -46,52 +46,52 @@ final class ExternalSchedules {
     static @Nullable String run(String rule, SafetyRules clientRules, NodeRules nodeRules) {
         FakeExternalNodes nodes = new FakeExternalNodes(clientRules, nodeRules);
         BY_RULE.getOrDefault(rule, _ -> {}).accept(new ExternalSchedules(nodes));
-        return nodes.twoHolders().orElse(null);
+        return nodes.exclusionViolation().orElse(null);
     }
 
     private void oneVoterRecords() {
         nodes.client("old", a, b, c).cutOff.add(b);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         nodes.client("new", a, b, nodes.emptyServer()).cutOff.add(a);
-        nodes.pass(3);
+        nodes.advanceLeases(3);
     }
 
     private void recordsArriveLate() {
         Client old = nodes.client("old", a, b, c);
         old.cutOff.add(b);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         Client next = nodes.client("new", a, b, nodes.emptyServer());
         next.delays = (_, _) -> true;
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         old.cutOff.add(a); // So it never sees the record.
         next.delays = (_, _) -> false;
-        nodes.pass(2);
+        nodes.advanceLeases(2);
     }
 
     /** The server x has replaced c. Then a and b lose their memory, and start again with c. Now c has the lower turn. */
     private void turnsBeginAgain() {
         NodeState x = nodes.emptyServer();
         Client first = nodes.client("first", a, b, x);
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         first.crash();
         a.wipe();
         b.wipe();
         Client holder = nodes.client("holder", a, b, c);
-        nodes.pass(2.5);
+        nodes.advanceLeases(2.5);
         holder.cutOff.add(a);
         // As a process with x in its list would have done, while a was still new.
         Member recorded = a.external.voter(0, 3).orElseThrow().member();
         x.external.change(2, new Change.Enter(0, Member.UNRECORDED, recorded), 0);
         nodes.client("stale", a, b, x).cutOff.add(b);
-        nodes.pass(2);
+        nodes.advanceLeases(2);
     }
 
     private void holderCannotLookWhileAllNamesMove() {
         Client old = nodes.client("old", a, b, c);
-        nodes.pass(0.05);
+        nodes.advanceLeases(0.05);
         old.connects = false;
         nodes.client("new", nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer());
-        nodes.pass(3);
+        nodes.advanceLeases(3);
     }
 
     /** Just before fra starts on new servers, it adds dub. Only then the names of dub move, and its holder cannot look. */
@@ -99,22 +99,22 @@ final class ExternalSchedules {
         NodeState[] moved = {nodes.emptyServer(), nodes.emptyServer(), nodes.emptyServer()};
         Client old = nodes.client("old.dub", List.of("dub", "fra"), a, b, c);
         Client first = nodes.client("new.fra", List.of("fra"), moved);
-        nodes.pass(1.9);
+        nodes.advanceLeases(1.9);
         first.shareWith("fra", "dub");
         old.connects = false;
         nodes.client("new.dub", List.of("dub", "fra"), moved);
-        nodes.pass(3);
+        nodes.advanceLeases(3);
     }
 
     /** A balancer sends one connection of a process to the old server, and the other one to the new server. */
     private void onlyLooksFollowTheNames() {
         Client split = nodes.client("split", a, b, c);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         for (int place = 0; place < 3; place++) {
-            split.looksAt[place] = nodes.emptyServer();
+            split.probeTargets[place] = nodes.emptyServer();
         }
-        nodes.client("new", split.looksAt);
-        nodes.pass(4);
+        nodes.client("new", split.probeTargets);
+        nodes.advanceLeases(4);
     }
 
     /** The admission of y is delayed until z has the place, and until another process has proposed y again. */
@@ -122,39 +122,39 @@ final class ExternalSchedules {
         NodeState y = nodes.emptyServer();
         Client first = nodes.client("first", a, b, y);
         first.delays = (_, change) -> change instanceof Change.Admit;
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         first.crash();
         Client holder = nodes.client("holder", a, b, nodes.emptyServer());
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         holder.cutOff.add(a);
         Client second = nodes.client("second", a, b, y);
         second.delays = (_, _) -> true;
         second.cutOff.add(b);
-        nodes.pass(0.2);
+        nodes.advanceLeases(0.2);
         if (isAdmittedFirst) {
             first.deliver(y, Change.Admit.class);
         }
         second.deliver(y, Change.Enter.class);
         second.deliver(a, Change.Enter.class);
         first.deliver(y, Change.Admit.class);
-        nodes.pass(2);
+        nodes.advanceLeases(2);
     }
 
     /** The servers a and b record y in the place of c. Then a loses its memory, and no request makes it record y again. */
     private void recorderLosesItsMemory() {
         NodeState y = nodes.emptyServer();
         Client holder = nodes.client("holder", a, b, y);
-        nodes.pass(1.5);
+        nodes.advanceLeases(1.5);
         holder.cutOff.add(y);
-        nodes.pass(0.1);
+        nodes.advanceLeases(0.1);
         a.wipe();
-        nodes.pass(0.2);
+        nodes.advanceLeases(0.2);
         holder.cutOff.clear();
         holder.delays =
                 (server, change) -> change instanceof Change.Expel || (server == a && change instanceof Change.Enter);
-        nodes.pass(2);
+        nodes.advanceLeases(2);
         holder.cutOff.add(a);
         nodes.client("stale", a, b, c).cutOff.add(b);
-        nodes.pass(2);
+        nodes.advanceLeases(2);
     }
 }

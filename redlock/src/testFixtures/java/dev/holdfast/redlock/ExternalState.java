@@ -25,7 +25,7 @@ final class ExternalState {
     private final Map<String, String> signed = new HashMap<>();
     private Members members = new Members(List.of());
     private @Nullable History history;
-    private @Nullable Terms terms;
+    private @Nullable NodeSetSettings nodeSetSettings;
     private int histories;
 
     ExternalState(NodeState node, NodeRules rules) {
@@ -39,23 +39,23 @@ final class ExternalState {
     private record History(String run, String replicationId) {}
 
     /** What the marker says about the node set. */
-    private record Terms(int place, long longestMillis) {}
+    private record NodeSetSettings(int nodeIndex, long maxLeaseMillis) {}
 
-    boolean hasOtherPlace(int place) {
-        return terms != null && !node.generation().isEmpty() && terms.place != place;
+    boolean hasOtherPlace(int nodeIndex) {
+        return nodeSetSettings != null && !node.generation().isEmpty() && nodeSetSettings.nodeIndex != nodeIndex;
     }
 
     /** Whether the server votes for a set with another longest lease. Clients see that in its marker. */
-    boolean hasOtherLongest(long millis) {
-        return terms != null && node.isAdmitted() && terms.longestMillis != millis;
+    boolean hasOtherMaxLease(long millis) {
+        return nodeSetSettings != null && node.isAdmitted() && nodeSetSettings.maxLeaseMillis != millis;
     }
 
     private String replicationId() {
-        return node.run + "/" + histories + "/";
+        return node.runId + "/" + histories + "/";
     }
 
     /** Changes the replication id, as a restart, the first replica and each promotion do. */
-    void beginHistory() {
+    void changeReplicationId() {
         histories++;
     }
 
@@ -64,7 +64,7 @@ final class ExternalState {
         signed.clear();
         members = new Members(List.of());
         history = null;
-        terms = null;
+        nodeSetSettings = null;
     }
 
     void restore(ExternalState snapshot) {
@@ -72,14 +72,14 @@ final class ExternalState {
         signed.putAll(snapshot.signed);
         members = snapshot.members;
         history = snapshot.history;
-        terms = snapshot.terms;
+        nodeSetSettings = snapshot.nodeSetSettings;
     }
 
     /** Comes before every step. */
     void guard() {
         if (node.isAdmitted()) {
-            if (history == null || !history.run.equals(node.run)) {
-                history = new History(node.run, replicationId());
+            if (history == null || !history.run.equals(node.runId)) {
+                history = new History(node.runId, replicationId());
             } else if (!rules.keepsVote(history.replicationId, replicationId())) {
                 endGeneration();
             }
@@ -93,19 +93,19 @@ final class ExternalState {
     }
 
     /** What the server shows with a vote; empty if it has none. */
-    Optional<Voter> voter(int place, int places) {
-        Members shown = members.places().isEmpty() ? Members.unrecorded(places) : members;
-        return node.isAdmitted() ? Optional.of(new Voter(place, node.generation(), shown)) : Optional.empty();
+    Optional<Voter> voter(int nodeIndex, int nodeCount) {
+        Members shown = members.places().isEmpty() ? Members.unrecorded(nodeCount) : members;
+        return node.isAdmitted() ? Optional.of(new Voter(nodeIndex, node.generation(), shown)) : Optional.empty();
     }
 
-    Sight look(Look look, long now) {
+    Sight probe(Look look, long now) {
         boolean hadMarker = !node.generation().isEmpty();
         guard();
         int recorded = members.places().size();
         if (!hadMarker
                 && recorded > 0
                 && recorded != look.reached().size()
-                && IntStream.range(0, recorded).noneMatch(place -> isInUse(place, now))) {
+                && IntStream.range(0, recorded).noneMatch(nodeIndex -> isInUse(nodeIndex, now))) {
             node.keepNonceIf(_ -> false);
             members = new Members(List.of());
         }
@@ -114,15 +114,15 @@ final class ExternalState {
             members = Members.unrecorded(look.reached().size());
         }
         Set<Integer> inUse = new HashSet<>();
-        for (int place = 0; place < members.places().size(); place++) {
+        for (int nodeIndex = 0; nodeIndex < members.places().size(); nodeIndex++) {
             String reached = look.reached().size() == members.places().size()
-                    ? look.reached().get(place)
+                    ? look.reached().get(nodeIndex)
                     : Look.NOBODY;
-            if (reached.equals(members.memberAt(place).generation()) && look.inUseMillis() > 0) {
-                used.put(place, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
+            if (reached.equals(members.memberAt(nodeIndex).generation()) && look.inUseMillis() > 0) {
+                used.put(nodeIndex, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
             }
-            if (isInUse(place, now)) {
-                inUse.add(place);
+            if (isInUse(nodeIndex, now)) {
+                inUse.add(nodeIndex);
             }
         }
         Set<String> clusters = new HashSet<>();
@@ -132,29 +132,29 @@ final class ExternalState {
                     .filter(cluster -> look.signature().equals(signed.get(cluster)))
                     .forEach(clusters::add);
         }
-        return new Sight(node.run, status, members, inUse, clusters);
+        return new Sight(node.runId, status, members, inUse, clusters);
     }
 
-    private boolean isInUse(int place, long now) {
-        Use use = used.get(place);
+    private boolean isInUse(int nodeIndex, long now) {
+        Use use = used.get(nodeIndex);
         return use != null
-                && place < members.places().size()
+                && nodeIndex < members.places().size()
                 && use.until > now
-                && use.generation.equals(members.memberAt(place).generation());
+                && use.generation.equals(members.memberAt(nodeIndex).generation());
     }
 
     /** @param own the place of this server */
     boolean change(int own, Change change, long now) {
         guard();
         return switch (change) {
-            case Change.Enter(var place, var expected, var member) -> {
-                boolean may = place < members.places().size()
-                        && members.memberAt(place).equals(expected)
+            case Change.Enter(var nodeIndex, var expected, var member) -> {
+                boolean may = nodeIndex < members.places().size()
+                        && members.memberAt(nodeIndex).equals(expected)
                         && member.turn() > expected.turn()
-                        && (place != own || rules.mayChangeOwnTurn(node.isAdmitted()))
-                        && (member.generation().equals(expected.generation()) || !isInUse(place, now));
+                        && (nodeIndex != own || rules.mayChangeOwnTurn(node.isAdmitted()))
+                        && (member.generation().equals(expected.generation()) || !isInUse(nodeIndex, now));
                 if (may) {
-                    members = members.withMember(place, member);
+                    members = members.withMember(nodeIndex, member);
                 }
                 yield may;
             }
@@ -171,8 +171,8 @@ final class ExternalState {
                         && rules.isWatchedRecord(members, expected)
                         && node.apply(admit, now) instanceof Reply.Done;
                 if (admitted) {
-                    terms = new Terms(own, admit.longestLeaseMillis());
-                    history = new History(node.run, replicationId());
+                    nodeSetSettings = new NodeSetSettings(own, admit.longestLeaseMillis());
+                    history = new History(node.runId, replicationId());
                     members = rules.inheritsRecords() ? members.merge(inherited).withMember(own, members.memberAt(own)) : members;
                 }
                 yield admitted;

@@ -15,9 +15,9 @@ final class FakeDirectory {
     final List<String> problems = new ArrayList<>();
 
     /** No file grows beyond this many bytes. */
-    int room = Integer.MAX_VALUE;
+    int maxFileBytes = Integer.MAX_VALUE;
 
-    private Memory last = new Memory();
+    private HeapStorage lastFile = new HeapStorage();
     private long files;
 
     /** What the next process gets. Earlier processes keep writing to their own files, which no process reads. */
@@ -27,9 +27,9 @@ final class FakeDirectory {
     }
 
     LeaseFile newFile() {
-        last = new Memory();
+        lastFile = new HeapStorage();
         try {
-            return new LeaseFile(last, CLOCKS, ++files * 0x9E3779B97F4A7C15L, problems::add);
+            return new LeaseFile(lastFile, CLOCKS, ++files * 0x9E3779B97F4A7C15L, problems::add);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -37,19 +37,19 @@ final class FakeDirectory {
 
     /** A copy of the last file. */
     byte[] bytes() {
-        return last.bytes.clone();
+        return lastFile.bytes.clone();
     }
 
     List<byte[]> read(byte[] file) {
         return LeaseFile.read(ByteBuffer.wrap(file), CLOCKS, problems::add);
     }
 
-    private final class Memory implements LeaseFile.Storage {
+    private final class HeapStorage implements LeaseFile.Storage {
         private byte[] bytes = {};
 
         @Override
         public ByteBuffer growTo(int size) throws IOException {
-            if (size > room) {
+            if (size > maxFileBytes) {
                 throw new IOException("No space left on device");
             }
             bytes = Arrays.copyOf(bytes, size);

@@ -34,7 +34,7 @@ final class FakeExternalNodes {
     private final NodeRules nodeRules;
     private final List<Client> clients = new ArrayList<>();
     private int servers;
-    private Optional<String> twoHolders = Optional.empty();
+    private Optional<String> exclusionViolation = Optional.empty();
 
     FakeExternalNodes(SafetyRules rules, NodeRules nodeRules) {
         this.rules = rules;
@@ -52,7 +52,7 @@ final class FakeExternalNodes {
         return server;
     }
 
-    /** A process with this list of servers. Its first requests leave with the next {@link #pass}. */
+    /** A process with this list of servers. Its first requests leave with the next {@link #advanceLeases}. */
     Client client(String name, NodeState... list) {
         return client(name, Membership.SINGLE_CLUSTER, list);
     }
@@ -64,27 +64,27 @@ final class FakeExternalNodes {
     }
 
     /** Lets so many leases pass, and watches the holders. */
-    void pass(double leases) {
+    void advanceLeases(double leases) {
         for (int step = 0; step < leases * LEASE.dividedBy(STEP); step++) {
-            time.pass(STEP);
+            time.advance(STEP);
             List<String> holders =
                     clients.stream().filter(Client::holds).map(it -> it.name).toList();
             if (holders.size() > 1) {
-                twoHolders = Optional.of(Invariant.I1.brokenBy("two holders: " + String.join(" and ", holders)));
+                exclusionViolation = Optional.of(Invariant.I1.describeViolation("two holders: " + String.join(" and ", holders)));
             }
         }
     }
 
-    Optional<String> twoHolders() {
-        return twoHolders;
+    Optional<String> exclusionViolation() {
+        return exclusionViolation;
     }
 
     /** One process. A schedule changes its fields at any time. */
     final class Client implements Contender.Listener {
         /** Where its new connections for looks lead, and where its connections for locks lead. */
-        final NodeState[] looksAt;
+        final NodeState[] probeTargets;
 
-        final NodeState[] votesAt;
+        final NodeState[] voteTargets;
         final Set<NodeState> cutOff = new HashSet<>();
         boolean connects = true;
         /** How often it was notified that its lease had ended. */
@@ -96,16 +96,16 @@ final class FakeExternalNodes {
         private final List<String> clusters;
         private final Redlock redlock;
         private final Map<Integer, Consumer<Reply.Observed>> lastSubscribers = new HashMap<>();
-        private final List<Delayed> delayed = new ArrayList<>();
+        private final List<DelayedChange> delayed = new ArrayList<>();
         private Optional<Lease> lease = Optional.empty();
 
         private Client(String name, List<String> clusters, NodeState... list) {
             this.clusters = clusters;
             this.name = name;
-            this.looksAt = list.clone();
-            this.votesAt = list.clone();
+            this.probeTargets = list.clone();
+            this.voteTargets = list.clone();
             this.redlock = engine(name, new VirtualProcess(time));
-            time.after(0, () -> {
+            time.schedule(0, () -> {
                 redlock.start();
                 campaign();
             });
@@ -113,8 +113,8 @@ final class FakeExternalNodes {
 
         /** An engine that has not started, with the connections of this client. */
         Redlock engine(String holder, Environment environment) {
-            List<LockNode> nodes = IntStream.range(0, looksAt.length)
-                    .<LockNode>mapToObj(place -> new Node(this, place))
+            List<LockNode> nodes = IntStream.range(0, probeTargets.length)
+                    .<LockNode>mapToObj(nodeIndex -> new Node(this, nodeIndex))
                     .toList();
             return new Redlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, clusters);
         }
@@ -152,8 +152,8 @@ final class FakeExternalNodes {
         }
 
         /** Sends a change from one node to the subscription that was made last. */
-        void publish(int place) {
-            Objects.requireNonNull(lastSubscribers.get(place))
+        void publish(int nodeIndex) {
+            Objects.requireNonNull(lastSubscribers.get(nodeIndex))
                     .accept(new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
         }
 
@@ -166,53 +166,53 @@ final class FakeExternalNodes {
         void deliver(NodeState to, Class<? extends Change> kind) {
             delayed.stream()
                     .filter(it -> it.to == to && kind.isInstance(it.change))
-                    .forEach(it -> to.external.change(it.place, it.change, 0));
+                    .forEach(it -> to.external.change(it.nodeIndex, it.change, 0));
         }
     }
 
-    private record Delayed(NodeState to, int place, Change change) {}
+    private record DelayedChange(NodeState to, int nodeIndex, Change change) {}
 
     private final class Node implements ExternalNode {
         private final Client client;
-        private final int place;
+        private final int nodeIndex;
 
-        Node(Client client, int place) {
+        Node(Client client, int nodeIndex) {
             this.client = client;
-            this.place = place;
+            this.nodeIndex = nodeIndex;
         }
 
         @Override
         public void vote(Request request, BiConsumer<Reply, Optional<Voter>> onReply) {
-            NodeState server = client.votesAt[place];
+            NodeState server = client.voteTargets[nodeIndex];
             if (client.cutOff.contains(server)) {
-                time.after(request.timeout().toNanos(), () -> onReply.accept(cutOff(), Optional.empty()));
+                time.schedule(request.timeout().toNanos(), () -> onReply.accept(cutOff(), Optional.empty()));
                 return;
             }
             server.external.guard();
             Reply reply = server.apply(request, time.now() / 1_000_000);
-            Optional<Voter> voter = server.external.voter(place, client.votesAt.length);
-            time.after(ROUND_TRIP, () -> onReply.accept(reply, voter));
+            Optional<Voter> voter = server.external.voter(nodeIndex, client.voteTargets.length);
+            time.schedule(ROUND_TRIP, () -> onReply.accept(reply, voter));
         }
 
         @Override
         public void look(Look look, Consumer<Sight> onSight) {
-            NodeState server = client.looksAt[place];
+            NodeState server = client.probeTargets[nodeIndex];
             Look unused = new Look(look.nonce(), look.afresh(), look.reached(), 0, look.signature(), look.clusters());
             Sight sight = client.cutOff.contains(server) || (look.afresh() && !client.connects)
                     ? Sight.without(cutOff())
-                    : server.external.look(unused, 0);
-            time.after(ROUND_TRIP, () -> onSight.accept(sight));
+                    : server.external.probe(unused, 0);
+            time.schedule(ROUND_TRIP, () -> onSight.accept(sight));
         }
 
         @Override
         public void change(Change change, Consumer<Boolean> onChanged) {
-            NodeState server = client.looksAt[place];
+            NodeState server = client.probeTargets[nodeIndex];
             boolean isDelayed = client.delays.test(server, change);
             if (isDelayed) {
-                client.delayed.add(new Delayed(server, place, change));
+                client.delayed.add(new DelayedChange(server, nodeIndex, change));
             }
-            boolean changed = !isDelayed && !client.cutOff.contains(server) && server.external.change(place, change, 0);
-            time.after(ROUND_TRIP, () -> onChanged.accept(changed));
+            boolean changed = !isDelayed && !client.cutOff.contains(server) && server.external.change(nodeIndex, change, 0);
+            time.schedule(ROUND_TRIP, () -> onChanged.accept(changed));
         }
 
         private static Reply cutOff() {
@@ -221,7 +221,7 @@ final class FakeExternalNodes {
 
         @Override
         public String address() {
-            return "node" + place;
+            return "node" + nodeIndex;
         }
 
         @Override
@@ -229,7 +229,7 @@ final class FakeExternalNodes {
 
         @Override
         public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-            client.lastSubscribers.put(place, observer);
+            client.lastSubscribers.put(nodeIndex, observer);
             return () -> {};
         }
 

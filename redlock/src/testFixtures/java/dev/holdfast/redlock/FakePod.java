@@ -8,7 +8,7 @@ import java.util.function.Function;
 /** Simulates the restarts of a pod's sidecar: successive processes that share one directory of saved leases. */
 final class FakePod {
 
-    static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(10);
+    static final Duration TEN_ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(10);
 
     final FakeDirectory directory = new FakeDirectory();
     SavedLeases saved;
@@ -18,8 +18,8 @@ final class FakePod {
     private final Function<VirtualProcess, Redlock> engines;
     private VirtualProcess process;
 
-    FakePod(VirtualNodes nodes, Duration longestLease, SafetyRules rules) {
-        this(nodes, started -> nodes.engine("a", longestLease, started, rules));
+    FakePod(VirtualNodes nodes, Duration maxLeaseDuration, SafetyRules rules) {
+        this(nodes, started -> nodes.engine("a", maxLeaseDuration, started, rules));
     }
 
     FakePod(VirtualNodes world, Function<VirtualProcess, Redlock> engines) {
@@ -41,24 +41,24 @@ final class FakePod {
 
     void restart(Function<VirtualProcess, Redlock> engine, String nodeSet) {
         kill();
-        startBeside(engine, nodeSet);
+        startAlongside(engine, nodeSet);
     }
 
     /** Starts the next process while this one still runs. */
-    void startBeside() {
-        startBeside(engines, "set");
+    void startAlongside() {
+        startAlongside(engines, "set");
     }
 
-    private void startBeside(Function<VirtualProcess, Redlock> engine, String nodeSet) {
+    private void startAlongside(Function<VirtualProcess, Redlock> engine, String nodeSet) {
         process = new VirtualProcess(world);
         saved = directory.open();
         redlock = engine.apply(process).keepIn(saved, nodeSet).start();
     }
 
     /** Acquires a free lock, and saves the lease. */
-    Lease hold(Lock lock) {
-        CompletableFuture<Acquisition> result = Asking.ask(redlock, lock, Duration.ZERO);
-        world.pass(ROUND_TRIPS);
+    Lease acquireAndSave(Lock lock) {
+        CompletableFuture<Acquisition> result = AsyncAcquire.acquireAsync(redlock, lock, Duration.ZERO);
+        world.advance(TEN_ROUND_TRIPS);
         Lease lease = ((Acquisition.Acquired) result.getNow(new Acquisition.Cancelled())).lease();
         lease.save("note");
         return lease;

@@ -23,7 +23,7 @@ public enum FileDamage {
     REPLACED_BY_DIRECTORY;
 
     /** Changes the file. Some cases write {@code oldCopy}, an earlier content of it. */
-    public void inflict(Path file, byte[] oldCopy) throws IOException {
+    public void applyTo(Path file, byte[] oldCopy) throws IOException {
         switch (this) {
             case DELETED -> Files.delete(file);
             case TRUNCATED -> Files.write(file, new byte[0]);

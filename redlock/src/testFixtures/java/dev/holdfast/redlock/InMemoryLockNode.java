@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 final class InMemoryLockNode implements LockNode {
 
-    private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
+    private final NodeState state = new NodeState(NodeRules.DEFAULT, "1", this::publish);
     private final ArrayDeque<Runnable> queue = new ArrayDeque<>();
     private final Map<String, List<Consumer<Reply.Observed>>> observers = new HashMap<>();
     private int runs = 1;
@@ -65,8 +65,8 @@ final class InMemoryLockNode implements LockNode {
         return state.entry(lock, System.currentTimeMillis());
     }
 
-    synchronized void bar(String lock, String step) {
-        state.bar(lock, step, System.currentTimeMillis());
+    synchronized void runPauseStep(String lock, String step) {
+        state.runPauseStep(lock, step, System.currentTimeMillis());
     }
 
     synchronized void wipe() {

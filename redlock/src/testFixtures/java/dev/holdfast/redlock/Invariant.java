@@ -37,7 +37,7 @@ enum Invariant {
     }
 
     /** Describes a violation by number only, for tables that come with the {@link #legend}. */
-    String brokenBy(String what) {
+    String describeViolation(String what) {
         return name() + ": " + what;
     }
 

@@ -3,7 +3,7 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.SafetyRules.Observation;
 import dev.holdfast.redlock.SafetyRules.RememberedGeneration;
-import dev.holdfast.redlock.Settings.Focus;
+import dev.holdfast.redlock.Settings.FaultFocus;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -20,13 +20,13 @@ record Mutant(
         String rule,
         Function<Settings, SafetyRules> client,
         Function<Settings, NodeRules> node,
-        Optional<Mistake> mistake) {
+        Optional<AddressMisconfiguration> mistake) {
 
     Mutant(String rule, Function<Settings, SafetyRules> client, Function<Settings, NodeRules> node) {
         this(rule, client, node, Optional.empty());
     }
 
-    Mutant after(Mistake made) {
+    Mutant after(AddressMisconfiguration made) {
         return new Mutant(rule, client, node, Optional.of(made));
     }
 
@@ -35,22 +35,22 @@ record Mutant(
     }
 
     /** Whether a schedule is likely to reveal this mutant. Some rules matter only with certain faults. */
-    boolean needs(Settings settings) {
+    boolean isLikelyRevealedBy(Settings settings) {
         return switch (rule) {
-            case "a missing entry has the largest number" -> settings.focus == Focus.EXPIRY;
-            case "an acquisition completes within half a lease" -> settings.focus == Focus.PAUSES;
-            case "a node is admitted by a compare-and-set" -> settings.focus == Focus.RESTARTS;
+            case "a missing entry has the largest number" -> settings.focus == FaultFocus.EXPIRY;
+            case "an acquisition completes within half a lease" -> settings.focus == FaultFocus.PAUSES;
+            case "a node is admitted by a compare-and-set" -> settings.focus == FaultFocus.RESTARTS;
             case "a node in quarantine creates no vote", "a node in quarantine stores an extension" ->
-                settings.focus == Focus.RESTARTS && settings.memory == Settings.Memory.ALL_LOST;
+                settings.focus == FaultFocus.RESTARTS && settings.dataLoss == Settings.DataLoss.ALL_LOST;
             case "a promise runs out by the slowest clock" -> settings.slewedClocks;
             case "a vanished holder leaves the node dirty" ->
                 settings.rememberVanished() && settings.lockDelay().isPositive();
             case "an orderly release cleans the node" ->
-                settings.focus == Focus.CALM && settings.lockDelay().isPositive();
+                settings.focus == FaultFocus.CALM && settings.lockDelay().isPositive();
             case "a saved acknowledgement keeps its age",
                     "a resumed lease keeps its promises",
                     "a hand-over goes on after a restart",
-                    "a lease that has ended is erased" -> settings.resumes && settings.focus != Focus.CALM;
+                    "a lease that has ended is erased" -> settings.resumesLeases && settings.focus != FaultFocus.CALM;
             default -> true;
         };
     }
@@ -65,19 +65,19 @@ record Mutant(
 
     static List<Mutant> all() {
         List<Mutant> all = new ArrayList<>();
-        holder(all);
-        promises(all);
-        contender(all);
-        quarantine(all);
-        numbers(all);
-        records(all);
-        restarts(all);
+        addHolderMutants(all);
+        addValidityMutants(all);
+        addContenderMutants(all);
+        addQuarantineMutants(all);
+        addTokenMutants(all);
+        addRecordMutants(all);
+        addRestartMutants(all);
         all.addAll(QuarantineMutants.all());
         all.addAll(ExternalMutants.all());
         return all;
     }
 
-    private static void holder(List<Mutant> all) {
+    private static void addHolderMutants(List<Mutant> all) {
         all.add(ofClient("an acknowledgement counts from when its request was sent", s -> new SimRules(s) {
             @Override
             Tick acknowledgementValidFrom(Tick sent, Tick received) {
@@ -110,7 +110,7 @@ record Mutant(
         }));
     }
 
-    private static void promises(List<Mutant> all) {
+    private static void addValidityMutants(List<Mutant> all) {
         all.add(ofClient("a hand-over waits for the last promise", s -> new SimRules(s) {
             @Override
             long remainingGrantNanos(Tick promisedUntil, Tick now) {
@@ -131,7 +131,7 @@ record Mutant(
         }));
     }
 
-    private static void restarts(List<Mutant> all) {
+    private static void addRestartMutants(List<Mutant> all) {
         all.add(ofClient("an announced expiry outlasts a restart", s -> new SimRules(s) {
             @Override
             Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
@@ -200,7 +200,7 @@ record Mutant(
         }));
     }
 
-    private static void contender(List<Mutant> all) {
+    private static void addContenderMutants(List<Mutant> all) {
         all.add(ofClient("an acquisition needs a majority", s -> new SimRules(s) {
             @Override
             int quorum(int nodes) {
@@ -246,7 +246,7 @@ record Mutant(
         }));
     }
 
-    private static void quarantine(List<Mutant> all) {
+    private static void addQuarantineMutants(List<Mutant> all) {
         all.add(ofNode("a node that may have forgotten has no vote", s -> new SimNodeRules(s) {
             @Override
             boolean mayVote(boolean admitted) {
@@ -275,13 +275,13 @@ record Mutant(
                 },
                 s -> new SimNodeRules(s) {
                     @Override
-                    boolean isWatchedLoss(String run, String nonce, Request.Admit admit) {
+                    boolean isObservedDataLoss(String run, String nonce, Request.Admit admit) {
                         return run.equals(admit.run());
                     }
                 }));
         all.add(ofNode("a node is admitted by a compare-and-set", s -> new SimNodeRules(s) {
             @Override
-            boolean isWatchedLoss(String run, String nonce, Request.Admit admit) {
+            boolean isObservedDataLoss(String run, String nonce, Request.Admit admit) {
                 return true;
             }
         }));
@@ -300,7 +300,7 @@ record Mutant(
                     }
 
                     @Override
-                    boolean fitsMemory(String generation, long max, Request.Readmit remembered) {
+                    boolean matchesRememberedState(String generation, long max, Request.Readmit remembered) {
                         return true;
                     }
                 }));
@@ -314,7 +314,7 @@ record Mutant(
                 },
                 s -> new SimNodeRules(s) {
                     @Override
-                    boolean fitsMemory(String generation, long max, Request.Readmit remembered) {
+                    boolean matchesRememberedState(String generation, long max, Request.Readmit remembered) {
                         return true;
                     }
                 }));
@@ -350,7 +350,7 @@ record Mutant(
         }));
     }
 
-    private static void numbers(List<Mutant> all) {
+    private static void addTokenMutants(List<Mutant> all) {
         all.add(ofNode("only the attempt that has the lock commits", s -> new SimNodeRules(s) {
             @Override
             boolean mayCommit(boolean hasNode) {
@@ -364,7 +364,7 @@ record Mutant(
             }
 
             @Override
-            boolean mayTie(long token, long number, boolean owns) {
+            boolean mayBindToken(long token, long number, boolean owns) {
                 return token >= number;
             }
         }));
@@ -376,13 +376,13 @@ record Mutant(
         }));
         all.add(ofNode("a missing entry has the largest number", s -> new SimNodeRules(s) {
             @Override
-            long absentNumber(long max, long floor) {
+            long tokenOfAbsentEntry(long max, long floor) {
                 return floor;
             }
         }));
     }
 
-    private static void records(List<Mutant> all) {
+    private static void addRecordMutants(List<Mutant> all) {
         all.add(ofNode("a vanished holder leaves the node dirty", s -> new SimNodeRules(s) {
             @Override
             boolean isDirtyAfter(Departure departure, boolean before) {
@@ -403,7 +403,7 @@ record Mutant(
         }));
         all.add(ofNode("an earlier holder's release leaves the node dirty", s -> new SimNodeRules(s) {
             @Override
-            boolean mayClear(long token, long vanishedToken) {
+            boolean mayClearVanished(long token, long vanishedToken) {
                 return true;
             }
         }));
@@ -426,7 +426,7 @@ record Mutant(
         }));
         all.add(ofNode("a Redis TTL ends no lease", s -> new SimNodeRules(s) {
             @Override
-            boolean hasLapsed(long millisSinceWritten, long leaseMillis) {
+            boolean hasExpired(long millisSinceWritten, long leaseMillis) {
                 return millisSinceWritten >= leaseMillis;
             }
         }));

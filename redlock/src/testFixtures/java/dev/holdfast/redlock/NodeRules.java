@@ -8,7 +8,7 @@ import dev.holdfast.redlock.Lease.Departure;
  */
 class NodeRules {
 
-    static final NodeRules ALL = new NodeRules();
+    static final NodeRules DEFAULT = new NodeRules();
 
     /** A node that may have forgotten what it acknowledged has no vote. */
     boolean mayVote(boolean admitted) {
@@ -53,7 +53,7 @@ class NodeRules {
     }
 
     /** Each number has one owner. An attempt can commit a larger number, or its own number again. */
-    boolean mayTie(long token, long number, boolean owns) {
+    boolean mayBindToken(long token, long number, boolean owns) {
         return token > number || (token == number && owns);
     }
 
@@ -63,7 +63,7 @@ class NodeRules {
     }
 
     /** The entry may have expired. Its number was not above the largest number of any lock on this node. */
-    long absentNumber(long max, long floor) {
+    long tokenOfAbsentEntry(long max, long floor) {
         return max;
     }
 
@@ -79,7 +79,7 @@ class NodeRules {
     }
 
     /** Late requests of an earlier holder can renew and release a lock after a later holder has vanished. */
-    boolean mayClear(long token, long vanishedToken) {
+    boolean mayClearVanished(long token, long vanishedToken) {
         return token >= vanishedToken;
     }
 
@@ -87,7 +87,7 @@ class NodeRules {
      * No Redis TTL ends a lease. A record stays until another attempt takes the lock over, however old it is by the
      * node's clock.
      */
-    boolean hasLapsed(long millisSinceWritten, long leaseMillis) {
+    boolean hasExpired(long millisSinceWritten, long leaseMillis) {
         return false;
     }
 
@@ -97,13 +97,13 @@ class NodeRules {
     }
 
     /** The node must still have everything that the client remembers of this generation. */
-    boolean fitsMemory(String generation, long max, Request.Readmit remembered) {
+    boolean matchesRememberedState(String generation, long max, Request.Readmit remembered) {
         return (remembered.generation().isEmpty() || remembered.generation().equals(generation))
                 && remembered.max() <= max;
     }
 
     /** The client must have watched the current loss of memory. */
-    boolean isWatchedLoss(String run, String nonce, Request.Admit admit) {
+    boolean isObservedDataLoss(String run, String nonce, Request.Admit admit) {
         return run.equals(admit.run()) && nonce.equals(admit.nonce());
     }
 

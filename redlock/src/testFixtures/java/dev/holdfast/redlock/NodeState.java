@@ -19,32 +19,32 @@ import org.jspecify.annotations.Nullable;
 final class NodeState {
 
     /** The node refuses hints from this number on. */
-    private static final long ABSURD = 1L << 52;
+    private static final long IMPLAUSIBLE_TOKEN = 1L << 52;
 
-    private static final long WAITERS_STAY_MILLIS = 600_000;
+    private static final long WAITER_TTL_MILLIS = 600_000;
 
-    private static final long BAR_UNTIL = 4_102_444_800_000L;
-    private static final long BAR_MILLIS = 315_360_000_000L;
+    private static final long PAUSE_MARKER_OPERATION = 4_102_444_800_000L;
+    private static final long PAUSE_MARKER_LEASE_MILLIS = 315_360_000_000L;
 
     private final NodeRules rules;
     private final BiConsumer<String, Reply.Observed> publisher;
     private final Map<String, Entry> entries = new HashMap<>(4);
     private final Map<String, Waiters> queues = new HashMap<>(4);
 
-    private final Map<String, Vanished> vanished = new HashMap<>(0);
+    private final Map<String, VanishedHolder> vanished = new HashMap<>(0);
 
     /** For each roster, until when each entry stays. */
     private final Map<String, Map<String, Long>> rosters = new HashMap<>(0);
 
     final ExternalState external;
-    String run;
+    String runId;
     private @Nullable Marker marker;
-    private long max;
+    private long greatestToken;
     private @Nullable String nonce;
 
     NodeState(NodeRules rules, String run, BiConsumer<String, Reply.Observed> publisher) {
         this.rules = rules;
-        this.run = run;
+        this.runId = run;
         this.publisher = publisher;
         this.external = new ExternalState(this, rules);
     }
@@ -54,7 +54,7 @@ final class NodeState {
 
     /** A lock's entry, with its number and the record of the attempt that has the lock. */
     record Entry(
-            long number,
+            long token,
             String owner,
             String attempt,
             long operation,
@@ -64,15 +64,15 @@ final class NodeState {
             long expiresAt) {}
 
     /** The token of a lock's last holder that vanished. */
-    private record Vanished(long token, long expiresAt) {}
+    private record VanishedHolder(long token, long expiresAt) {}
 
     private static final class Waiters {
-        private final TreeMap<String, Long> staysUntil = new TreeMap<>();
+        private final TreeMap<String, Long> expiryByWaiter = new TreeMap<>();
         private long expiresAt;
     }
 
     boolean isAdmitted() {
-        return marker != null && marker.boot.equals(run);
+        return marker != null && marker.boot.equals(runId);
     }
 
     String generation() {
@@ -83,13 +83,13 @@ final class NodeState {
         return marker != null && marker.durable;
     }
 
-    long max() {
-        return max;
+    long greatestToken() {
+        return greatestToken;
     }
 
     /** Admits the node, without a quarantine. */
     void beginGeneration(String generation, boolean durable) {
-        marker = new Marker(run, generation, 0, durable);
+        marker = new Marker(runId, generation, 0, durable);
     }
 
     /** The lock's entry as every script reads it. */
@@ -101,25 +101,25 @@ final class NodeState {
         }
         long floor = marker == null ? 0 : marker.floor;
         if (at == null) {
-            return new Entry(rules.absentNumber(max, floor), "-", LockRecord.FREE, 0, 0, false, now, 0);
+            return new Entry(rules.tokenOfAbsentEntry(greatestToken, floor), "-", LockRecord.FREE, 0, 0, false, now, 0);
         }
-        if (!at.attempt.equals(LockRecord.FREE) && rules.hasLapsed(now - at.writtenAt, at.leaseMillis)) {
-            at = new Entry(at.number, at.owner, LockRecord.FREE, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
+        if (!at.attempt.equals(LockRecord.FREE) && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
+            at = new Entry(at.token, at.owner, LockRecord.FREE, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
         }
-        return at.number < floor
+        return at.token < floor
                 ? new Entry(floor, "-", at.attempt, at.operation, at.leaseMillis, at.dirty, at.writtenAt, at.expiresAt)
                 : at;
     }
 
     int waiting(String lock) {
         Waiters queue = queues.get(lock);
-        return queue == null ? 0 : queue.staysUntil.size();
+        return queue == null ? 0 : queue.expiryByWaiter.size();
     }
 
     /** Restarts the server with all its data. */
     void restart(String newRun) {
-        run = newRun;
-        external.beginHistory();
+        runId = newRun;
+        external.changeReplicationId();
     }
 
     void wipe() {
@@ -128,7 +128,7 @@ final class NodeState {
         queues.clear();
         rosters.clear();
         marker = null;
-        max = 0;
+        greatestToken = 0;
         nonce = null;
         external.wipe();
     }
@@ -145,7 +145,7 @@ final class NodeState {
 
     /** A copy of the stored data. */
     NodeState snapshot() {
-        NodeState copy = new NodeState(rules, run, publisher);
+        NodeState copy = new NodeState(rules, runId, publisher);
         copy.restore(this);
         return copy;
     }
@@ -155,7 +155,7 @@ final class NodeState {
         entries.putAll(snapshot.entries);
         vanished.putAll(snapshot.vanished);
         marker = snapshot.marker;
-        max = snapshot.max;
+        greatestToken = snapshot.greatestToken;
         nonce = snapshot.nonce;
         external.restore(snapshot.external);
     }
@@ -175,17 +175,17 @@ final class NodeState {
             return apply(request, now);
         }
         boolean isSkipped = request instanceof Request.Renew && !rules.storesExtension();
-        return ((Request.OnLock) request).inQuarantine(isSkipped ? new Reply.Done() : carryOut(request, now));
+        return ((Request.OnLock) request).inQuarantine(isSkipped ? new Reply.Done() : execute(request, now));
     }
 
     /** A request of a released client, or to an external node. */
     Reply apply(Request request, long now) {
         return request instanceof Request.OnLock onLock && !rules.mayVote(isAdmitted())
                 ? new Reply.NoVote("not admitted: " + onLock.lock())
-                : carryOut(request, now);
+                : execute(request, now);
     }
 
-    private Reply carryOut(Request request, long now) {
+    private Reply execute(Request request, long now) {
         return switch (request) {
             case Request.Acquire acquire -> acquire(acquire, now);
             case Request.Renew renew -> renew(renew, now);
@@ -214,7 +214,7 @@ final class NodeState {
     }
 
     private static Reply held(Entry at) {
-        return new Reply.Held(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.number);
+        return new Reply.Held(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.token);
     }
 
     /** Whether the next holder waits for {@code lockDelay} if another attempt takes this lock over. */
@@ -222,127 +222,127 @@ final class NodeState {
         return at.attempt.charAt(0) != '~' && !at.attempt.equals(LockRecord.KEPT);
     }
 
-    private Reply acquire(Request.Acquire ask, long now) {
-        Entry at = entry(ask.lock(), now);
-        if (ask.hint() >= ABSURD) {
+    private Reply acquire(Request.Acquire lockRequest, long now) {
+        Entry at = entry(lockRequest.lock(), now);
+        if (lockRequest.hint() >= IMPLAUSIBLE_TOKEN) {
             return new Reply.NoVote("a number from a clock beyond the year 2112");
         }
-        if (at.attempt.equals(ask.attempt())) {
+        if (at.attempt.equals(lockRequest.attempt())) {
             return new Reply.Stale();
         }
         boolean dirty = at.dirty;
         if (!isFree(at)) {
-            boolean seen = isTakeable(at, ask.witness());
-            boolean reserved = !ask.waiter().isEmpty() && at.attempt.equals("~" + ask.waiter());
+            boolean seen = isTakeable(at, lockRequest.witness());
+            boolean reserved = !lockRequest.waiter().isEmpty() && at.attempt.equals("~" + lockRequest.waiter());
             if (!seen && !reserved) {
                 return held(at);
             }
             if (seen && mayVanish(at)) {
                 dirty = true;
-                markVanished(ask.lock(), at.number, ask.keepMillis(), now);
+                markVanished(lockRequest.lock(), at.token, lockRequest.keepMillis(), now);
             }
         }
-        leaveQueue(ask.lock(), ask.waiter());
-        long number = Math.max(ask.hint(), at.number + 1);
-        tie(number);
-        long operation = rules.operation(0, ask.operation());
-        store(ask, number, ask.attempt(), ask.attempt(), operation, ask.leaseMillis(), dirty, ask.keepMillis(), now);
+        leaveQueue(lockRequest.lock(), lockRequest.waiter());
+        long number = Math.max(lockRequest.hint(), at.token + 1);
+        raiseGreatestToken(number);
+        long operation = rules.operation(0, lockRequest.operation());
+        store(lockRequest, number, lockRequest.attempt(), lockRequest.attempt(), operation, lockRequest.leaseMillis(), dirty, lockRequest.keepMillis(), now);
         return new Reply.Granted(number, dirty);
     }
 
-    private Reply renew(Request.Renew ask, long now) {
-        Entry at = entry(ask.lock(), now);
+    private Reply renew(Request.Renew lockRequest, long now) {
+        Entry at = entry(lockRequest.lock(), now);
         boolean dirty = at.dirty;
-        boolean mine = at.attempt.equals(ask.attempt());
+        boolean mine = at.attempt.equals(lockRequest.attempt());
         if (mine) {
-            if (!rules.isNewer(at.operation, ask.operation())) {
+            if (!rules.isNewer(at.operation, lockRequest.operation())) {
                 return new Reply.Stale();
             }
         } else if (!isFree(at)) {
-            if (!isTakeable(at, ask.witness())) {
+            if (!isTakeable(at, lockRequest.witness())) {
                 return held(at);
             }
             if (mayVanish(at)) {
                 dirty = true;
-                markVanished(ask.lock(), at.number, ask.keepMillis(), now);
+                markVanished(lockRequest.lock(), at.token, lockRequest.keepMillis(), now);
             }
         }
-        long number = at.number;
+        long number = at.token;
         String owner = at.owner;
-        if (ask.token() > number && rules.renewalWritesToken()) {
-            number = ask.token();
-            owner = ask.attempt();
-            tie(number);
+        if (lockRequest.token() > number && rules.renewalWritesToken()) {
+            number = lockRequest.token();
+            owner = lockRequest.attempt();
+            raiseGreatestToken(number);
         }
-        long operation = rules.operation(mine ? at.operation : 0, ask.operation());
-        store(ask, number, owner, ask.attempt(), operation, ask.leaseMillis(), dirty, ask.keepMillis(), now);
+        long operation = rules.operation(mine ? at.operation : 0, lockRequest.operation());
+        store(lockRequest, number, owner, lockRequest.attempt(), operation, lockRequest.leaseMillis(), dirty, lockRequest.keepMillis(), now);
         return new Reply.Done();
     }
 
-    private Reply commit(Request.Commit ask, long now) {
-        Entry at = entry(ask.lock(), now);
-        boolean mine = at.attempt.equals(ask.attempt());
+    private Reply commit(Request.Commit lockRequest, long now) {
+        Entry at = entry(lockRequest.lock(), now);
+        boolean mine = at.attempt.equals(lockRequest.attempt());
         if (!rules.mayCommit(mine)) {
             return new Reply.Gone();
         }
-        if (mine && !rules.isNewer(at.operation, ask.operation())) {
+        if (mine && !rules.isNewer(at.operation, lockRequest.operation())) {
             return new Reply.Stale();
         }
-        if (!rules.mayTie(ask.token(), at.number, at.owner.equals(ask.attempt()))) {
-            return new Reply.Overtaken(at.number);
+        if (!rules.mayBindToken(lockRequest.token(), at.token, at.owner.equals(lockRequest.attempt()))) {
+            return new Reply.Overtaken(at.token);
         }
-        tie(ask.token());
-        long operation = mine ? rules.operation(at.operation, ask.operation()) : at.operation;
-        long lease = mine ? ask.leaseMillis() : at.leaseMillis;
-        store(ask, ask.token(), ask.attempt(), at.attempt, operation, lease, at.dirty, ask.keepMillis(), now);
+        raiseGreatestToken(lockRequest.token());
+        long operation = mine ? rules.operation(at.operation, lockRequest.operation()) : at.operation;
+        long lease = mine ? lockRequest.leaseMillis() : at.leaseMillis;
+        store(lockRequest, lockRequest.token(), lockRequest.attempt(), at.attempt, operation, lease, at.dirty, lockRequest.keepMillis(), now);
         return new Reply.Done();
     }
 
-    private Reply release(Request.Release ask, long now) {
-        Entry at = entry(ask.lock(), now);
-        if (!at.attempt.equals(ask.attempt())) {
+    private Reply release(Request.Release lockRequest, long now) {
+        Entry at = entry(lockRequest.lock(), now);
+        if (!at.attempt.equals(lockRequest.attempt())) {
             return new Reply.Gone();
         }
-        if (ask.departure() == Departure.VANISHED) {
-            markVanished(ask.lock(), ask.token() == 0 ? at.number : ask.token(), ask.keepMillis(), now);
+        if (lockRequest.departure() == Departure.VANISHED) {
+            markVanished(lockRequest.lock(), lockRequest.token() == 0 ? at.token : lockRequest.token(), lockRequest.keepMillis(), now);
         }
         boolean isOutdated =
-                ask.departure() == Departure.IN_ORDER && at.dirty && !clearVanished(ask.lock(), ask.token(), now);
-        boolean dirty = isOutdated || rules.isDirtyAfter(ask.departure(), at.dirty);
-        String successor = ask.successor().isEmpty() ? "" : newestPlace(ask.lock(), ask.successor(), now);
+                lockRequest.departure() == Departure.IN_ORDER && at.dirty && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
+        boolean dirty = isOutdated || rules.isDirtyAfter(lockRequest.departure(), at.dirty);
+        String successor = lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
         if (successor.isEmpty()) {
-            store(ask, at.number, "-", LockRecord.FREE, 0, 0, dirty, ask.keepMillis(), now);
+            store(lockRequest, at.token, "-", LockRecord.FREE, 0, 0, dirty, lockRequest.keepMillis(), now);
         } else {
             String reserved = "~" + successor;
-            store(ask, at.number, "-", reserved, ask.operation(), ask.reserveMillis(), dirty, ask.keepMillis(), now);
+            store(lockRequest, at.token, "-", reserved, lockRequest.operation(), lockRequest.reserveMillis(), dirty, lockRequest.keepMillis(), now);
         }
         return new Reply.Done();
     }
 
-    private Reply keep(Request.Keep ask, long now) {
-        Entry at = entry(ask.lock(), now);
-        if (!at.attempt.equals(ask.attempt())) {
+    private Reply keep(Request.Keep lockRequest, long now) {
+        Entry at = entry(lockRequest.lock(), now);
+        if (!at.attempt.equals(lockRequest.attempt())) {
             return new Reply.Gone();
         }
-        boolean dirty = at.dirty && !clearVanished(ask.lock(), ask.token(), now);
-        store(ask, at.number, "-", LockRecord.KEPT, ask.until(), ask.millis(), dirty, ask.millis(), now);
+        boolean dirty = at.dirty && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
+        store(lockRequest, at.token, "-", LockRecord.KEPT, lockRequest.until(), lockRequest.millis(), dirty, lockRequest.millis(), now);
         return new Reply.Done();
     }
 
     private long lastVanished(String lock, long now) {
-        Vanished last = vanished.get(lock);
+        VanishedHolder last = vanished.get(lock);
         return last == null || last.expiresAt <= now ? -1 : last.token;
     }
 
     private void markVanished(String lock, long token, long keep, long now) {
         if (token > lastVanished(lock, now)) {
-            vanished.put(lock, new Vanished(token, keep == 0 ? Long.MAX_VALUE : now + rules.keepMillis(keep)));
+            vanished.put(lock, new VanishedHolder(token, keep == 0 ? Long.MAX_VALUE : now + rules.keepMillis(keep)));
         }
     }
 
     /** Returns whether an orderly release with this token makes a dirty entry clean. */
     private boolean clearVanished(String lock, long token, long now) {
-        boolean clears = rules.mayClear(token, lastVanished(lock, now));
+        boolean clears = rules.mayClearVanished(token, lastVanished(lock, now));
         if (clears) {
             vanished.remove(lock);
         }
@@ -352,40 +352,40 @@ final class NodeState {
     /**
      * One step of bar.lua on one slot, without the successor's places. External nodes add nothing to it.
      *
-     * @param step {@code bar}, {@code lift}, an attempt to displace, or a displaced record that has expired
+     * @param step {@code runPauseStep}, {@code lift}, an attempt to displace, or a displaced record that has expired
      */
-    void bar(String lock, String step, long now) {
+    void runPauseStep(String lock, String step, long now) {
         Entry at = entry(lock, now);
         Request.OnLock on = new Request.Observe(lock, "", 0);
-        boolean isBarred = at.attempt.equals(LockRecord.KEPT) && at.leaseMillis == BAR_MILLIS;
+        boolean isBarred = at.attempt.equals(LockRecord.KEPT) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
-                store(on, at.number, "-", was[0], Long.parseLong(was[1]), Long.parseLong(was[2]), at.dirty, 0, now);
+                store(on, at.token, "-", was[0], Long.parseLong(was[1]), Long.parseLong(was[2]), at.dirty, 0, now);
             }
         } else if (isBarred ? at.owner.equals(step) : isFree(at) || !mayVanish(at)) {
             if (isBarred) {
-                vanished.put(lock, new Vanished(at.number, Long.MAX_VALUE));
+                vanished.put(lock, new VanishedHolder(at.token, Long.MAX_VALUE));
             }
-            store(on, at.number, "-", LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty || isBarred, 0, now);
+            store(on, at.token, "-", LockRecord.KEPT, PAUSE_MARKER_OPERATION, PAUSE_MARKER_LEASE_MILLIS, at.dirty || isBarred, 0, now);
         } else if (at.attempt.equals(step)) {
             String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;
-            store(on, at.number, displaced, LockRecord.KEPT, BAR_UNTIL, BAR_MILLIS, at.dirty, 0, now);
+            store(on, at.token, displaced, LockRecord.KEPT, PAUSE_MARKER_OPERATION, PAUSE_MARKER_LEASE_MILLIS, at.dirty, 0, now);
         }
     }
 
-    private Reply enlist(Request.Enlist ask, long now) {
-        Waiters queue = queues.get(ask.lock());
+    private Reply enlist(Request.Enlist lockRequest, long now) {
+        Waiters queue = queues.get(lockRequest.lock());
         Map<String, Long> roster =
-                queue != null ? queue.staysUntil : rosters.computeIfAbsent(ask.lock(), _ -> new TreeMap<>());
+                queue != null ? queue.expiryByWaiter : rosters.computeIfAbsent(lockRequest.lock(), _ -> new TreeMap<>());
         roster.values().removeIf(until -> until < now);
-        if (!ask.entry().isEmpty()) {
-            String name = ask.entry().substring(0, ask.entry().indexOf(' ') + 1);
-            boolean isNew = !roster.containsKey(ask.entry());
+        if (!lockRequest.entry().isEmpty()) {
+            String name = lockRequest.entry().substring(0, lockRequest.entry().indexOf(' ') + 1);
+            boolean isNew = !roster.containsKey(lockRequest.entry());
             roster.keySet().removeIf(entry -> entry.startsWith(name));
-            roster.put(ask.entry(), now + ask.millis());
+            roster.put(lockRequest.entry(), now + lockRequest.millis());
             if (isNew) { // The script publishes an empty text. A roster's subscribers read neither.
-                publisher.accept(ask.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
+                publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
             }
         }
         Map<String, Long> left = new TreeMap<>(roster);
@@ -393,20 +393,20 @@ final class NodeState {
         return new Reply.Listed(left);
     }
 
-    private Reply observe(Request.Observe ask, long now) {
+    private Reply observe(Request.Observe lockRequest, long now) {
         int rank = 0;
-        if (!ask.waiter().isEmpty()) {
-            Waiters queue = queues.computeIfAbsent(ask.lock(), _ -> new Waiters());
+        if (!lockRequest.waiter().isEmpty()) {
+            Waiters queue = queues.computeIfAbsent(lockRequest.lock(), _ -> new Waiters());
             if (queue.expiresAt <= now) {
-                queue.staysUntil.clear();
+                queue.expiryByWaiter.clear();
             }
-            queue.staysUntil.put(ask.waiter(), now + ask.waiterMillis());
-            queue.expiresAt = now + WAITERS_STAY_MILLIS;
-            queue.staysUntil.values().removeIf(until -> until < now);
-            rank = queue.staysUntil.headMap(ask.waiter()).size();
+            queue.expiryByWaiter.put(lockRequest.waiter(), now + lockRequest.waiterMillis());
+            queue.expiresAt = now + WAITER_TTL_MILLIS;
+            queue.expiryByWaiter.values().removeIf(until -> until < now);
+            rank = queue.expiryByWaiter.headMap(lockRequest.waiter()).size();
         }
-        Entry at = entry(ask.lock(), now);
-        return new Reply.Observed(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.number, rank);
+        Entry at = entry(lockRequest.lock(), now);
+        return new Reply.Observed(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.token, rank);
     }
 
     private String newestPlace(String lock, String name, long now) {
@@ -414,7 +414,7 @@ final class NodeState {
         boolean isCluster = name.startsWith(".");
         return queue == null || queue.expiresAt <= now
                 ? ""
-                : (isCluster ? queue.staysUntil.keySet() : queue.staysUntil.descendingKeySet())
+                : (isCluster ? queue.expiryByWaiter.keySet() : queue.expiryByWaiter.descendingKeySet())
                         .stream()
                                 .filter(waiter ->
                                         waiter.contains("@") && waiter.endsWith(isCluster ? name : "@" + name))
@@ -425,16 +425,16 @@ final class NodeState {
     private void leaveQueue(String lock, String waiter) {
         Waiters queue = queues.get(lock);
         if (queue != null) {
-            queue.staysUntil.remove(waiter);
+            queue.expiryByWaiter.remove(waiter);
         }
     }
 
-    private void tie(long number) {
-        max = Math.max(max, number);
+    private void raiseGreatestToken(long number) {
+        greatestToken = Math.max(greatestToken, number);
     }
 
     private void store(
-            Request.OnLock ask,
+            Request.OnLock lockRequest,
             long number,
             String owner,
             String attempt,
@@ -445,40 +445,40 @@ final class NodeState {
             long now) {
         long stays = attempt.equals(LockRecord.KEPT) ? keep : rules.keepMillis(keep);
         long expiresAt = keep == 0 ? Long.MAX_VALUE : now + stays;
-        entries.put(ask.lock(), new Entry(number, owner, attempt, operation, lease, dirty, now, expiresAt));
-        publisher.accept(ask.lock(), new Reply.Observed(new LockRecord(attempt, operation, lease), number, 0));
+        entries.put(lockRequest.lock(), new Entry(number, owner, attempt, operation, lease, dirty, now, expiresAt));
+        publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(attempt, operation, lease), number, 0));
     }
 
-    private Reply status(Request.Status ask) {
+    private Reply status(Request.Status lockRequest) {
         if (isAdmitted()) {
-            return new Reply.Admitted(run, generation(), max);
+            return new Reply.Admitted(runId, generation(), greatestToken);
         }
         if (nonce == null) {
-            nonce = ask.nonce();
+            nonce = lockRequest.nonce();
         }
-        return new Reply.Forgotten(run, nonce, generation(), max, marker != null && marker.durable);
+        return new Reply.Forgotten(runId, nonce, generation(), greatestToken, marker != null && marker.durable);
     }
 
-    private Reply readmit(Request.Readmit ask) {
+    private Reply readmit(Request.Readmit lockRequest) {
         Marker known = marker;
         if (known == null || isAdmitted() || !rules.mayReadmit(known.durable)) {
             return new Reply.NoVote("it need not be admitted again");
         }
-        if (!rules.fitsMemory(known.generation, max, ask)) {
+        if (!rules.matchesRememberedState(known.generation, greatestToken, lockRequest)) {
             return new Reply.NoVote("it was rolled back");
         }
-        marker = new Marker(run, known.generation, known.floor, known.durable);
+        marker = new Marker(runId, known.generation, known.floor, known.durable);
         nonce = null;
         return new Reply.Done();
     }
 
-    private Reply admit(Request.Admit ask) {
-        if (isAdmitted() || nonce == null || !rules.isWatchedLoss(run, nonce, ask)) {
+    private Reply admit(Request.Admit lockRequest) {
+        if (isAdmitted() || nonce == null || !rules.isObservedDataLoss(runId, nonce, lockRequest)) {
             return new Reply.NoVote("it changed meanwhile");
         }
-        long floor = Math.max(ask.floor(), max);
-        marker = new Marker(run, ask.nonce(), floor, ask.durable());
-        max = floor;
+        long floor = Math.max(lockRequest.floor(), greatestToken);
+        marker = new Marker(runId, lockRequest.nonce(), floor, lockRequest.durable());
+        greatestToken = floor;
         nonce = null;
         return new Reply.Done();
     }

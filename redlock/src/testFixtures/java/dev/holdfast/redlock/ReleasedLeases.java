@@ -14,14 +14,14 @@ import java.util.zip.GZIPInputStream;
 /** The file in which a sidecar of a released version has saved its leases, from {@code compatibility/}. */
 public record ReleasedLeases(String version) {
 
-    private static final int CLOCKS_AT = 20;
+    private static final int CLOCKS_OFFSET = 20;
 
     /** Reads the file as a process on its machine would, which has the clocks that the file names. */
     List<byte[]> records() throws IOException {
         Path folder = Path.of("..", "compatibility", version, "saved-leases");
         Path shared = folder.resolve("shared-memory.gz");
         byte[] file = Files.exists(shared) ? contentOf(shared) : Files.readAllBytes(folder.resolve("leases"));
-        byte[] clocks = Arrays.copyOfRange(file, CLOCKS_AT, CLOCKS_AT + LeaseFile.CLOCK_ID_BYTES);
+        byte[] clocks = Arrays.copyOfRange(file, CLOCKS_OFFSET, CLOCKS_OFFSET + LeaseFile.CLOCK_ID_BYTES);
         return LeaseFile.read(ByteBuffer.wrap(file), clocks, problem -> {
             throw new AssertionError(problem);
         });

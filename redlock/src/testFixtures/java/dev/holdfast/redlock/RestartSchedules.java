@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 
 import java.time.Duration;
 import java.util.Map;
@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 final class RestartSchedules {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
-    private static final Duration LONGEST = Duration.ofSeconds(60);
+    private static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
     private static final Lock LOCK = Lock.key("payments", LEASE);
-    private static final String TWO_HOLDERS = Invariant.I1.brokenBy("two holders: a and b");
+    private static final String TWO_HOLDERS = Invariant.I1.describeViolation("two holders: a and b");
 
     private static final Map<String, Function<RestartSchedules, @Nullable String>> BY_RULE = Map.of(
             "a lease is resumed only on its own nodes",
@@ -38,7 +38,7 @@ final class RestartSchedules {
 
     private RestartSchedules(SafetyRules rules) {
         this.rules = rules;
-        this.pod = new FakePod(nodes, LONGEST, rules);
+        this.pod = new FakePod(nodes, MAX_LEASE_DURATION, rules);
     }
 
     static boolean has(String rule) {
@@ -51,22 +51,22 @@ final class RestartSchedules {
     }
 
     private static boolean isAcquiredWithin(Duration time, VirtualNodes on) {
-        CompletableFuture<Acquisition> result = ask(on.client("b", LONGEST), LOCK, Contender.FOREVER);
-        on.pass(time);
+        CompletableFuture<Acquisition> result = acquireAsync(on.client("b", MAX_LEASE_DURATION), LOCK, Contender.FOREVER);
+        on.advance(time);
         return result.isDone();
     }
 
     private @Nullable String nextProcessHasOtherNodes() {
-        pod.hold(LOCK);
+        pod.acquireAndSave(LOCK);
         VirtualNodes others = VirtualNodes.withFixedLatency();
-        boolean otherHolds = isAcquiredWithin(FakePod.ROUND_TRIPS, others);
-        pod.restart(process -> others.engine("a", LONGEST, process, rules), "another set");
+        boolean otherHolds = isAcquiredWithin(FakePod.TEN_ROUND_TRIPS, others);
+        pod.restart(process -> others.engine("a", MAX_LEASE_DURATION, process, rules), "another set");
         return otherHolds && pod.resume(LOCK).filter(Lease::isHeld).isPresent() ? TWO_HOLDERS : null;
     }
 
     /** Two processes die, each with renewals on their way. The third extends the lease, and dies too. */
     private @Nullable String lateRenewalShortensTheLease() {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
         for (int process = 0; process < 2; process++) {
             nodes.delayRequests(true);
             for (int renewal = 0; renewal < 5; renewal++) {
@@ -76,8 +76,8 @@ final class RestartSchedules {
             lease = pod.resume(LOCK).orElseThrow();
         }
         nodes.delayRequests(false);
-        lease.renew(LONGEST);
-        nodes.pass(FakePod.ROUND_TRIPS);
+        lease.renew(MAX_LEASE_DURATION);
+        nodes.advance(FakePod.TEN_ROUND_TRIPS);
         Duration promised = lease.promise();
         pod.kill();
         nodes.deliverDelayed();
@@ -85,22 +85,22 @@ final class RestartSchedules {
     }
 
     private @Nullable String diesBeforeItKeeps() {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
         pod.kill();
-        lease.releaseAndKeep(LONGEST);
+        lease.releaseAndKeep(MAX_LEASE_DURATION);
         pod.restart();
-        return isAcquiredWithin(LONGEST.minusSeconds(1), nodes) ? "a lock that was kept is acquired" : null;
+        return isAcquiredWithin(MAX_LEASE_DURATION.minusSeconds(1), nodes) ? "a lock that was kept is acquired" : null;
     }
 
     private @Nullable String promisesAndAnnouncesItsEnd() {
-        Duration promised = pod.hold(LOCK).promise();
+        Duration promised = pod.acquireAndSave(LOCK).promise();
         pod.redlock.expireAfter(Duration.ZERO);
         pod.kill();
         return isAcquiredWithin(promised, nodes) ? TWO_HOLDERS : null;
     }
 
     private @Nullable String announcesItsEndAndPromises(boolean restarts) {
-        Lease lease = pod.hold(LOCK);
+        Lease lease = pod.acquireAndSave(LOCK);
         pod.redlock.expireAfter(Duration.ofSeconds(1));
         nodes.delayRequests(true);
         if (restarts) {

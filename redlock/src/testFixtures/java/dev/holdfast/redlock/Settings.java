@@ -9,7 +9,7 @@ import java.util.Optional;
 final class Settings {
 
     /** How many nodes may lose their memory. The rules (b) and (c) are those of {@link Quarantine}. */
-    enum Memory {
+    enum DataLoss {
         /** Nodes keep their data when they restart. Wall clocks are arbitrary. */
         KEPT,
         /**
@@ -21,7 +21,7 @@ final class Settings {
     }
 
     /** The kind of fault that is most frequent in the schedule. */
-    enum Focus {
+    enum FaultFocus {
         CALM,
         EVERYTHING,
         DELAYS,
@@ -35,10 +35,10 @@ final class Settings {
 
     final long seed;
     /** What is wrong with the addresses of external nodes; empty if the nodes are not external. */
-    final Optional<Mistake> mistake;
+    final Optional<AddressMisconfiguration> mistake;
 
     /** What happens to two clusters; empty unless the schedule is about that. */
-    final Optional<ClusterScene> scene;
+    final Optional<MultiClusterScenario> scene;
 
     /** Present if applications use an election, with the fault that is planted in it. Otherwise they use the engine. */
     final Optional<ElectionFault> election;
@@ -47,8 +47,8 @@ final class Settings {
     final boolean admitsEarly;
 
     final SimRandom random;
-    final Focus focus;
-    final Memory memory;
+    final FaultFocus focus;
+    final DataLoss dataLoss;
     final int nodes;
     final int clients;
     final int locks;
@@ -57,7 +57,7 @@ final class Settings {
 
     final long lease;
     final double drift;
-    final Duration longest;
+    final Duration maxLeaseDuration;
     final LeaseTiming timing;
     /** Every second client uses leases twice as long, as while a setting is changing. */
     final boolean mixedLeases;
@@ -65,15 +65,15 @@ final class Settings {
     private final Lock[] lockNames;
     final long horizon;
     /** The shares of lost and of slow messages, in percent. */
-    final double loss;
+    final double lossPercent;
 
-    final double slow;
+    final double slowPercent;
     final double duplicates;
     /** The longest delay of a late request, and the longest duration of most network cuts. */
     final long longDelay;
 
-    final long faultEvery;
-    final boolean wrongWalls;
+    final long faultInterval;
+    final boolean wrongWallClocks;
     final boolean slewedClocks;
     final boolean suspends;
     final boolean nodeClockJumps;
@@ -86,26 +86,26 @@ final class Settings {
 
     final long operationTimeout;
     /** How often a process pauses or crashes right after it has sent a request, in percent. */
-    final double stepFaults;
+    final double stepFaultPercent;
     /** Whether applications often wait only for a short time. */
-    final boolean impatient;
+    final boolean usesShortWaits;
     /** The longest promise that an application requests. */
-    final Duration longestPromise;
+    final Duration maxRequestedValidity;
     /** Whether processes save their leases, and the next ones resume them. */
-    final boolean resumes;
+    final boolean resumesLeases;
     /** Whether waiters have random standings. */
-    final boolean standings;
+    final boolean usesPriorities;
     /** Whether all nodes stall at times, and also while the applications stop. */
-    final boolean stalls;
+    final boolean hasStalls;
 
-    private Settings(long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene) {
+    private Settings(long seed, Optional<AddressMisconfiguration> mistake, Optional<MultiClusterScenario> scene) {
         this(seed, mistake, scene, Optional.empty(), false);
     }
 
     private Settings(
             long seed,
-            Optional<Mistake> mistake,
-            Optional<ClusterScene> scene,
+            Optional<AddressMisconfiguration> mistake,
+            Optional<MultiClusterScenario> scene,
             Optional<ElectionFault> election,
             boolean admitsEarly) {
         this.admitsEarly = admitsEarly;
@@ -114,26 +114,26 @@ final class Settings {
         this.scene = scene;
         this.seed = seed;
         this.random = new SimRandom(seed);
-        Focus drawn = seed % 16 == 0 ? Focus.CALM : random.oneOf(Focus.values());
-        drawn = admitsEarly && (drawn == Focus.CALM || seed % 3 == 0) ? Focus.RESTARTS : drawn;
-        this.focus = drawn == Focus.CALM && plays(ClusterScene.OUTAGES) ? Focus.EVERYTHING : drawn;
+        FaultFocus drawn = seed % 16 == 0 ? FaultFocus.CALM : random.oneOf(FaultFocus.values());
+        drawn = admitsEarly && (drawn == FaultFocus.CALM || seed % 3 == 0) ? FaultFocus.RESTARTS : drawn;
+        this.focus = drawn == FaultFocus.CALM && hasScenario(MultiClusterScenario.OUTAGES) ? FaultFocus.EVERYTHING : drawn;
         this.nodes = Math.max(
                 random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7),
-                scene.isPresent() ? 3 : mistake.map(Mistake::fewestNodes).orElse(1));
+                scene.isPresent() ? 3 : mistake.map(AddressMisconfiguration::minNodes).orElse(1));
         // After a mistake, nodes may have to be admitted by the clock.
-        this.memory = isMistaken() || (admitsEarly && seed % 2 == 0) ? Memory.ALL_LOST : memory(nodes, random);
+        this.dataLoss = isMisconfigured() || (admitsEarly && seed % 2 == 0) ? DataLoss.ALL_LOST : memory(nodes, random);
         this.clients = random.oneOf(2, 2, 3, 3, 3, 4);
         this.locks = random.oneOf(1, 1, 1, 2);
         this.holders = locks == 1 && seed % 8 == 3 ? 2 + (int) (seed / 8 % 2) : 1;
         this.drift = random.oneOf(0.05, 0.05, 0.05, 0.1, 0.01);
         int leaseMillis = random.oneOf(200, 1000, 1000, 2000, 2000, 3000, 5000, 10_000);
         this.lease = leaseMillis * 1_000_000L;
-        this.mixedLeases = random.percent(15) || plays(ClusterScene.OTHER_MAX_LEASE);
-        long longestMillis = leaseMillis * (random.percent(70) ? 10L : 15L) / 10;
-        this.longest =
-                Duration.ofMillis(admitsEarly ? 6L * leaseMillis : mixedLeases ? 2L * leaseMillis : longestMillis);
+        this.mixedLeases = random.percent(15) || hasScenario(MultiClusterScenario.OTHER_MAX_LEASE);
+        long maxLeaseMillis = leaseMillis * (random.percent(70) ? 10L : 15L) / 10;
+        this.maxLeaseDuration =
+                Duration.ofMillis(admitsEarly ? 6L * leaseMillis : mixedLeases ? 2L * leaseMillis : maxLeaseMillis);
         this.timing = LeaseTiming.of(Duration.ofMillis(leaseMillis), drift);
-        boolean permanent = focus != Focus.EXPIRY && random.percent(40);
+        boolean permanent = focus != FaultFocus.EXPIRY && random.percent(40);
         Duration delay = Duration.ofNanos(random.percent(30) ? random.oneOf(lease / 2, lease / 2, 2 * lease) : 0);
         this.lockNames = new Lock[locks];
         for (int i = 0; i < locks; i++) {
@@ -142,32 +142,32 @@ final class Settings {
                     : Optional.<Duration>empty();
             lockNames[i] = new Lock("lock" + i, Duration.ofMillis(leaseMillis), delay, maxHold, holders, permanent);
         }
-        long leases = focus == Focus.EXPIRY ? random.between(40, 100) : random.between(15, 45);
+        long leases = focus == FaultFocus.EXPIRY ? random.between(40, 100) : random.between(15, 45);
         this.horizon = Math.max(leases * lease, 10_000_000_000L);
-        boolean calm = focus == Focus.CALM;
-        this.loss = calm ? 0 : random.oneOf(0.0, 0.2, 1.0, focus == Focus.DELAYS ? 15.0 : 4.0);
-        this.slow = calm ? 0 : random.oneOf(0.2, 1.0, focus == Focus.DELAYS ? 10.0 : 3.0);
+        boolean calm = focus == FaultFocus.CALM;
+        this.lossPercent = calm ? 0 : random.oneOf(0.0, 0.2, 1.0, focus == FaultFocus.DELAYS ? 15.0 : 4.0);
+        this.slowPercent = calm ? 0 : random.oneOf(0.2, 1.0, focus == FaultFocus.DELAYS ? 10.0 : 3.0);
         this.duplicates = calm ? 0 : random.oneOf(0.0, 1.0, 5.0);
-        this.longDelay = (focus == Focus.EXPIRY ? 25 : 3) * lease;
-        this.faultEvery = calm ? 0 : (long) (lease * (0.3 + 3 * random.nextDouble()));
+        this.longDelay = (focus == FaultFocus.EXPIRY ? 25 : 3) * lease;
+        this.faultInterval = calm ? 0 : (long) (lease * (0.3 + 3 * random.nextDouble()));
         // A set of clusters is new, so it starts by the clock.
-        this.wrongWalls =
-                scene.isEmpty() && memory != Memory.ALL_LOST && random.percent(focus == Focus.MINORITIES ? 90 : 60);
-        this.slewedClocks = focus == Focus.CLOCKS || random.percent(20);
-        this.suspends = focus == Focus.CLOCKS && random.percent(50);
-        this.nodeClockJumps = focus == Focus.CLOCKS || random.percent(30);
-        this.durableNodes = memory == Memory.KEPT ? 100.0 : random.oneOf(0.0, 33.0, 66.0);
+        this.wrongWallClocks =
+                scene.isEmpty() && dataLoss != DataLoss.ALL_LOST && random.percent(focus == FaultFocus.MINORITIES ? 90 : 60);
+        this.slewedClocks = focus == FaultFocus.CLOCKS || random.percent(20);
+        this.suspends = focus == FaultFocus.CLOCKS && random.percent(50);
+        this.nodeClockJumps = focus == FaultFocus.CLOCKS || random.percent(30);
+        this.durableNodes = dataLoss == DataLoss.KEPT ? 100.0 : random.oneOf(0.0, 33.0, 66.0);
         this.keepMillis = leaseMillis * (admitsEarly ? 120L : 20L);
         this.baseDelay = lease / random.oneOf(2000, 500, 100);
         this.operationTimeout = timing.operationTimeout() * random.oneOf(1, 1, 1, 3);
-        this.stepFaults = calm ? 0 : focus == Focus.PAUSES ? 0.5 : random.oneOf(0.0, 0.02);
-        this.impatient = random.percent(30);
-        this.longestPromise = Duration.ofNanos(random.oneOf(lease, lease, lease / 4));
+        this.stepFaultPercent = calm ? 0 : focus == FaultFocus.PAUSES ? 0.5 : random.oneOf(0.0, 0.02);
+        this.usesShortWaits = random.percent(30);
+        this.maxRequestedValidity = Duration.ofNanos(random.oneOf(lease, lease, lease / 4));
         // A process does not resume the leases of another list of nodes.
-        this.resumes =
-                seed / 16 % 3 != 2 && scene.filter(ClusterScene::isMistake).isEmpty();
-        this.standings = seed / 16 % 5 == 3;
-        this.stalls = seed % 4 == 1 && mistake.isEmpty();
+        this.resumesLeases =
+                seed / 16 % 3 != 2 && scene.filter(MultiClusterScenario::isMisconfiguration).isEmpty();
+        this.usesPriorities = seed / 16 % 5 == 3;
+        this.hasStalls = seed % 4 == 1 && mistake.isEmpty();
     }
 
     /** A lock with the settings of one client. */
@@ -199,7 +199,7 @@ final class Settings {
 
     /** Whether the nodes always remember that the last holder vanished, or stay in quarantine for its {@code lockDelay}. */
     boolean rememberVanished() {
-        return (memory == Memory.KEPT || admitsEarly) && lockNames[0].permanent();
+        return (dataLoss == DataLoss.KEPT || admitsEarly) && lockNames[0].permanent();
     }
 
     Duration lockDelay() {
@@ -211,56 +211,56 @@ final class Settings {
     }
 
     /** A schedule whose applications use elections. */
-    static Settings leaders(long seed) {
-        return leaders(seed, ElectionFault.NONE);
+    static Settings withElections(long seed) {
+        return withElections(seed, ElectionFault.NONE);
     }
 
-    static Settings leaders(long seed, ElectionFault fault) {
+    static Settings withElections(long seed, ElectionFault fault) {
         return new Settings(seed, Optional.empty(), Optional.empty(), Optional.of(fault), false);
     }
 
     /** A schedule with a {@link SimOperator}. Each fifth one has elections. */
-    static Settings early(long seed) {
+    static Settings withEarlyAdmission(long seed) {
         var election = seed % 5 == 0 ? Optional.of(ElectionFault.NONE) : Optional.<ElectionFault>empty();
         return new Settings(seed, Optional.empty(), Optional.empty(), election, true);
     }
 
     /** How far wall clocks that agree may differ, which is the shortest quarantine. */
-    long wallsWithin() {
-        return admitsEarly ? lease : longest.toNanos();
+    long maxWallClockSkew() {
+        return admitsEarly ? lease : maxLeaseDuration.toNanos();
     }
 
     /** A schedule on external nodes. */
-    static Settings of(long seed, Mistake mistake) {
-        return new Settings(seed, Optional.of(mistake), Optional.empty());
+    static Settings of(long seed, AddressMisconfiguration addressMisconfiguration) {
+        return new Settings(seed, Optional.of(addressMisconfiguration), Optional.empty());
     }
 
     /** A schedule on external nodes, with each mistake in turn. */
     static Settings external(long seed) {
-        List<Mistake> all = List.of(Mistake.values());
+        List<AddressMisconfiguration> all = List.of(AddressMisconfiguration.values());
         return of(seed, all.get((int) (seed % all.size())));
     }
 
     /** A schedule of two clusters, with each scene in turn. */
-    static Settings across(long seed) {
-        List<ClusterScene> all = List.of(ClusterScene.values());
-        return new Settings(seed, Optional.of(Mistake.NONE), Optional.of(all.get((int) (seed % all.size()))));
+    static Settings acrossClusters(long seed) {
+        List<MultiClusterScenario> all = List.of(MultiClusterScenario.values());
+        return new Settings(seed, Optional.of(AddressMisconfiguration.NONE), Optional.of(all.get((int) (seed % all.size()))));
     }
 
-    boolean plays(ClusterScene which) {
+    boolean hasScenario(MultiClusterScenario which) {
         return scene.equals(Optional.of(which));
     }
 
-    boolean isMistaken() {
-        return mistake.orElse(Mistake.NONE) != Mistake.NONE
-                || scene.filter(ClusterScene::isMistake).isPresent();
+    boolean isMisconfigured() {
+        return mistake.orElse(AddressMisconfiguration.NONE) != AddressMisconfiguration.NONE
+                || scene.filter(MultiClusterScenario::isMisconfiguration).isPresent();
     }
 
-    private static Memory memory(int nodes, SimRandom random) {
+    private static DataLoss memory(int nodes, SimRandom random) {
         if (nodes == 1) {
-            return random.oneOf(Memory.KEPT, Memory.ALL_LOST);
+            return random.oneOf(DataLoss.KEPT, DataLoss.ALL_LOST);
         }
-        return random.oneOf(Memory.SOME_LOST, Memory.SOME_LOST, Memory.SOME_LOST, Memory.ALL_LOST, Memory.KEPT);
+        return random.oneOf(DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.ALL_LOST, DataLoss.KEPT);
     }
 
     @Override
@@ -270,18 +270,18 @@ final class Settings {
                 + scene.map(it -> "two clusters, " + it + ", ").orElse("") + clients + " clients, "
                 + locks + " locks, " + holders
                 + " holders, lease "
-                + lease / 1_000_000 + " ms, longest " + longest.toMillis() + " ms, drift " + drift + ", focus " + focus
-                + ", memory " + memory + ", loss " + loss + " %, slow " + slow + " %, "
+                + lease / 1_000_000 + " ms, longest " + maxLeaseDuration.toMillis() + " ms, drift " + drift + ", focus " + focus
+                + ", memory " + dataLoss + ", loss " + lossPercent + " %, slow " + slowPercent + " %, "
                 + (lockNames[0].permanent() ? "permanent" : "forgotten") + ", lockDelay "
                 + lockNames[0].lockDelay().toMillis() + " ms"
                 + lockNames[0]
                         .maxHold()
                         .map(bound -> ", maxHold " + bound.toMillis() + " ms")
                         .orElse("")
-                + (resumes ? ", resumes" : "") + (standings ? ", standings" : "") + (stalls ? ", stalls" : "")
+                + (resumesLeases ? ", resumes" : "") + (usesPriorities ? ", standings" : "") + (hasStalls ? ", stalls" : "")
                 + (admitsEarly ? ", early admissions" : "")
                 + (mixedLeases ? ", mixed leases" : "")
-                + (wrongWalls ? ", wrong wall clocks" : "")
+                + (wrongWallClocks ? ", wrong wall clocks" : "")
                 + (slewedClocks ? ", slewed clocks" : "") + (suspends ? ", suspends" : "")
                 + (nodeClockJumps ? ", node clocks jump" : "");
     }

@@ -9,7 +9,7 @@ import java.util.Objects;
 abstract sealed class SimApp permits SimContender, SimLeader {
 
     /** Per lease duration. More attempts count as busy waiting. */
-    private static final int MOST_ATTEMPTS = 150;
+    private static final int MAX_ATTEMPTS_PER_LEASE = 150;
 
     final Simulation simulation;
     final SimHost host;
@@ -18,7 +18,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     final SimRandom random;
 
     /** The last acquisition for each lock on the nodes. */
-    private final Map<Integer, Sent> sent = new HashMap<>();
+    private final Map<Integer, SentAcquisition> sent = new HashMap<>();
 
     private long currentWindow;
     private int attemptsInWindow;
@@ -34,10 +34,10 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     /** A new process has started. */
     abstract void start();
 
-    abstract void crashed();
+    abstract void onCrashed();
 
     /** The faults have ended, so the application wants the lock from now on. */
-    abstract void wake();
+    abstract void onFaultsEnded();
 
     /** The schedule ends. */
     abstract void stop();
@@ -46,7 +46,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     abstract boolean isStuck();
 
     /** Asks the process how long the application may rely on this lease. */
-    abstract Duration promise(Lease lease, Duration atMost);
+    abstract Duration requestValidity(Lease lease, Duration atMost);
 
     /** A node has answered the release of this attempt, or the request has timed out. */
     void onReleaseAnswered(String attempt) {}
@@ -60,7 +60,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     }
 
     /** The last acquisition that was sent for a slot. */
-    static final class Sent {
+    static final class SentAcquisition {
         final String attempt;
         /** Whether a node reported a vanished holder before the engine decided. */
         boolean dirty;
@@ -69,43 +69,43 @@ abstract sealed class SimApp permits SimContender, SimLeader {
 
         private int grants;
 
-        Sent(String attempt) {
+        SentAcquisition(String attempt) {
             this.attempt = attempt;
         }
     }
 
     /** The index of the lease's lock on the nodes. */
-    int entry(Lease lease) {
+    int entryIndex(Lease lease) {
         return lockIndex + lease.slot();
     }
 
-    Sent sent(Lease lease) {
-        return Objects.requireNonNull(sent.get(entry(lease)));
+    SentAcquisition sent(Lease lease) {
+        return Objects.requireNonNull(sent.get(entryIndex(lease)));
     }
 
-    void sending(int entry, String attempt) {
+    void onSending(int entry, String attempt) {
         // An attempt asks a node again after a leftover. The grants of the other nodes still count then.
-        sent.merge(entry, new Sent(attempt), (last, next) -> last.attempt.equals(attempt) ? last : next);
+        sent.merge(entry, new SentAcquisition(attempt), (last, next) -> last.attempt.equals(attempt) ? last : next);
         countAttempt();
-        simulation.checker.sent(entry, attempt);
+        simulation.checker.onSent(entry, attempt);
     }
 
     private void countAttempt() {
         long window = simulation.now / simulation.settings.lease;
         attemptsInWindow = window == currentWindow ? attemptsInWindow + 1 : 1;
         currentWindow = window;
-        if (attemptsInWindow > MOST_ATTEMPTS * lock.holders()) {
+        if (attemptsInWindow > MAX_ATTEMPTS_PER_LEASE * lock.holders()) {
             throw new Violation("busy waiting: " + attemptsInWindow + " attempts in a lease");
         }
     }
 
-    void granted(int entry, String byAttempt, boolean withDirt) {
-        Sent last = sent.get(entry);
+    void onGranted(int entry, String byAttempt, boolean isDirty) {
+        SentAcquisition last = sent.get(entry);
         if (last != null && byAttempt.equals(last.attempt)) {
             // Once a quorum has granted the lock, the engine may have decided. Later replies then do not affect what
             // the application receives.
-            last.dirty |= withDirt && last.grants <= simulation.settings.nodes / 2;
-            last.mayBeDirty |= withDirt;
+            last.dirty |= isDirty && last.grants <= simulation.settings.nodes / 2;
+            last.mayBeDirty |= isDirty;
             last.grants++;
         }
     }

@@ -11,7 +11,7 @@ final class SimClock {
     static final int RAW = 2;
 
     /** Some day in 2026, in microseconds. */
-    private static final long EPOCH = 1_790_000_000_000_000L;
+    private static final long EPOCH_MICROS = 1_790_000_000_000_000L;
 
     private final long[] base = new long[3];
     private final long[] since = new long[3];
@@ -50,7 +50,7 @@ final class SimClock {
     }
 
     /** The true time at which a clock will have advanced by this much. */
-    long after(int clock, long nanos, long now) {
+    long trueTimeAfter(int clock, long nanos, long now) {
         // While a clock is stopped, this time is too early, and the timer is then set again. A later time would delay
         // the timer after the clock has resumed.
         double rate = Math.max(rates[clock], 0.5);
@@ -62,6 +62,6 @@ final class SimClock {
     }
 
     long wallMicros(long now) {
-        return EPOCH + now / 1000 + wallOffsetMicros;
+        return EPOCH_MICROS + now / 1000 + wallOffsetMicros;
     }
 }

@@ -10,33 +10,33 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The node set configuration of each simulated host. It runs the schedule's {@link ClusterScene}, if there is one, and
+ * The node set configuration of each simulated host. It runs the schedule's {@link MultiClusterScenario}, if there is one, and
  * corrects the configuration at the end. Hosts with an even index are in cluster a, the others in b. The first two
  * Redis nodes run in these clusters.
  */
 final class SimClusters {
 
     private static final List<String> NAMES = List.of("a", "b");
-    private static final String ABSENT = "c";
+    private static final String ABSENT_CLUSTER = "c";
 
     private final Simulation simulation;
     private final Settings settings;
     private final SimRandom random;
-    private final Config right;
-    private final List<List<String>> lists = new ArrayList<>();
-    private Config ofA;
+    private final Config correctConfig;
+    private final List<List<String>> clusterListsByHost = new ArrayList<>();
+    private Config configOfA;
 
     /** @param slots the index of the server in each place */
-    record Config(List<Integer> slots, Duration longest) {}
+    record Config(List<Integer> slots, Duration maxLeaseDuration) {}
 
     SimClusters(Simulation simulation) {
         this.simulation = simulation;
         this.settings = simulation.settings;
         this.random = simulation.random;
-        boolean hasSpareServers = settings.plays(ClusterScene.OTHER_NUMBER) && random.nextBoolean();
-        this.right = new Config(first(hasSpareServers ? fewer() : settings.nodes), settings.longest);
-        this.ofA = right;
-        IntStream.range(0, settings.clients).forEach(host -> lists.add(both(host)));
+        boolean hasSpareServers = settings.hasScenario(MultiClusterScenario.OTHER_NUMBER) && random.nextBoolean();
+        this.correctConfig = new Config(first(hasSpareServers ? fewer() : settings.nodes), settings.maxLeaseDuration);
+        this.configOfA = correctConfig;
+        IntStream.range(0, settings.clients).forEach(host -> clusterListsByHost.add(both(host)));
     }
 
     private static List<Integer> first(int count) {
@@ -61,12 +61,12 @@ final class SimClusters {
 
     /** What a process that starts now is given. */
     Config config(SimHost host) {
-        return host.index % 2 == 0 ? ofA : right;
+        return host.index % 2 == 0 ? configOfA : correctConfig;
     }
 
     /** The clusters that share the nodes, beginning with that of the host. */
     List<String> clusters(SimHost host) {
-        return settings.scene.isPresent() ? lists.get(host.index) : simulation.addresses.clusters(host);
+        return settings.scene.isPresent() ? clusterListsByHost.get(host.index) : simulation.addresses.clusters(host);
     }
 
     /** The host's name, as other hosts see it. Both clusters have the same names of pods. */
@@ -92,10 +92,10 @@ final class SimClusters {
         });
     }
 
-    private void playAfterTheStart(ClusterScene scene) {
+    private void playAfterTheStart(MultiClusterScenario scene) {
         within(2 * settings.lease, () -> {
             if (simulation.checker.isHeldSince(0, 0)) {
-                simulation.statistics.add(Count.LATE_SCENES);
+                simulation.statistics.add(Count.LATE_SCENARIOS);
                 play(scene);
             } else {
                 playAfterTheStart(scene);
@@ -104,8 +104,8 @@ final class SimClusters {
     }
 
     private void within(long nanos, Runnable step) {
-        simulation.at(simulation.now + random.below(nanos), () -> {
-            if (!simulation.calm) {
+        simulation.scheduleAt(simulation.now + random.below(nanos), () -> {
+            if (!simulation.faultsEnded) {
                 step.run();
             }
         });
@@ -118,25 +118,25 @@ final class SimClusters {
         });
     }
 
-    private void play(ClusterScene scene) {
+    private void play(MultiClusterScenario scene) {
         switch (scene) {
             case ALIKE -> {}
             case OUTAGES -> repeat(12 * settings.lease, () -> outage((int) random.below(2)));
             case OTHER_CLUSTERS -> {
-                List<String> other = random.nextBoolean() ? List.of("a") : List.of("a", "b", ABSENT);
+                List<String> other = random.nextBoolean() ? List.of("a") : List.of("a", "b", ABSENT_CLUSTER);
                 hostsOf(0).forEach(host -> share(host, other));
             }
-            case CLUSTERS_CHANGE -> repeat(2 * settings.longest.toNanos(), this::changeAnyList);
-            case OTHER_ORDER -> give(new Config(otherOrder(), right.longest));
-            case OTHER_MAX_LEASE -> give(new Config(right.slots, Duration.ofNanos(settings.lease)));
+            case CLUSTERS_CHANGE -> repeat(2 * settings.maxLeaseDuration.toNanos(), this::changeAnyList);
+            case OTHER_ORDER -> restartClusterAWith(new Config(otherOrder(), correctConfig.maxLeaseDuration));
+            case OTHER_MAX_LEASE -> restartClusterAWith(new Config(correctConfig.slots, Duration.ofNanos(settings.lease)));
             case OTHER_NUMBER ->
-                give(new Config(first(right.slots.size() < settings.nodes ? settings.nodes : fewer()), right.longest));
+                restartClusterAWith(new Config(first(correctConfig.slots.size() < settings.nodes ? settings.nodes : fewer()), correctConfig.maxLeaseDuration));
         }
     }
 
     private List<Integer> otherOrder() {
-        List<Integer> slots = new ArrayList<>(right.slots);
-        while (slots.equals(right.slots)) {
+        List<Integer> slots = new ArrayList<>(correctConfig.slots);
+        while (slots.equals(correctConfig.slots)) {
             if (random.nextBoolean()) {
                 Collections.rotate(slots, 1);
             } else {
@@ -147,22 +147,22 @@ final class SimClusters {
     }
 
     /** The processes of cluster a restart with these settings. */
-    private void give(Config config) {
-        ofA = config;
+    private void restartClusterAWith(Config config) {
+        configOfA = config;
         hostsOf(0).filter(host -> host.alive).forEach(SimHost::crash);
     }
 
     private void changeAnyList() {
         SimHost host = simulation.hosts[(int) random.below(settings.clients)];
-        List<String> all = List.of(cluster(host.index), cluster(host.index + 1), ABSENT);
+        List<String> all = List.of(cluster(host.index), cluster(host.index + 1), ABSENT_CLUSTER);
         share(host, all.subList(0, random.oneOf(1, 2, 2, 3)));
     }
 
     private void share(SimHost host, List<String> clusters) {
-        lists.set(host.index, clusters);
-        host.deliver(SimHost.Kind.TIMER, host.boot, () -> {
+        clusterListsByHost.set(host.index, clusters);
+        host.deliver(SimHost.EventKind.TIMER, host.processNumber, () -> {
             simulation.statistics.add(Count.CLUSTER_LISTS);
-            host.engine().shareWith(lists.get(host.index));
+            host.engine().shareWith(clusterListsByHost.get(host.index));
         });
     }
 
@@ -171,10 +171,10 @@ final class SimClusters {
         long nanos = Math.min(random.below(10 * settings.lease), settings.horizon - simulation.now);
         if (random.nextBoolean()) {
             cutOff(cluster, true);
-            simulation.at(simulation.now + nanos, () -> cutOff(cluster, false));
+            simulation.scheduleAt(simulation.now + nanos, () -> cutOff(cluster, false));
         } else {
             hostsOf(cluster).filter(host -> host.alive).forEach(host -> host.crashFor(() -> nanos));
-            simulation.faults.restart(simulation.nodes[cluster], () -> nanos);
+            simulation.faultInjector.restart(simulation.nodes[cluster], () -> nanos);
         }
     }
 
@@ -191,15 +191,15 @@ final class SimClusters {
     }
 
     /** From now on both clusters have the same settings. A person empties each server that says it has another place. */
-    void correct() {
+    void fixMisconfiguration() {
         if (settings.scene.isEmpty()) {
             return;
         }
-        if (!ofA.equals(right)) {
-            give(right);
+        if (!configOfA.equals(correctConfig)) {
+            restartClusterAWith(correctConfig);
         }
         for (SimHost host : simulation.hosts) {
-            if (!lists.get(host.index).equals(both(host.index))) {
+            if (!clusterListsByHost.get(host.index).equals(both(host.index))) {
                 share(host, both(host.index));
             }
         }

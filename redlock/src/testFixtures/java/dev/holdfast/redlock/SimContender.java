@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 /** An application that contends for one lock again and again, and uses every feature of the engine. */
 final class SimContender extends SimApp {
 
-    private @Nullable Try current;
+    private @Nullable AcquireAttempt current;
     /** The try of the last lease that was saved, also if its process has crashed. */
-    private @Nullable Try saved;
+    private @Nullable AcquireAttempt saved;
 
     private int waitsForVanished;
 
@@ -24,7 +24,7 @@ final class SimContender extends SimApp {
     /** Resumes the last lease if the engine has it. Sometimes it does not, as if the lock's settings were gone. */
     @Override
     void start() {
-        Try before = saved;
+        AcquireAttempt before = saved;
         Lease last = before == null ? null : before.lease;
         if (before == null || last == null) {
             pauseThenContend();
@@ -41,13 +41,13 @@ final class SimContender extends SimApp {
             pauseThenContend();
             return;
         }
-        Try next = new Try(false);
+        AcquireAttempt next = new AcquireAttempt(false);
         next.resumes = before;
         current = next;
         Contender contender = host.engine().resume(lock, last.slot(), next);
         next.contender = contender;
-        host.deliver(SimHost.Kind.TIMER, host.boot, contender::start);
-        simulation.faults.mayCrashWithin(host, 4 * simulation.settings.baseDelay, 10);
+        host.deliver(SimHost.EventKind.TIMER, host.processNumber, contender::start);
+        simulation.faultInjector.mayCrashWithin(host, 4 * simulation.settings.baseDelay, 10);
     }
 
     private static String note(Lease lease) {
@@ -56,50 +56,50 @@ final class SimContender extends SimApp {
 
     /** Ends the pause between two tries. */
     @Override
-    void wake() {
-        Try now = current;
+    void onFaultsEnded() {
+        AcquireAttempt now = current;
         if (host.alive && (now == null || now.isOver())) {
-            host.deliver(SimHost.Kind.TIMER, host.boot, this::contend);
+            host.deliver(SimHost.EventKind.TIMER, host.processNumber, this::contend);
         }
     }
 
     @Override
-    void crashed() {
+    void onCrashed() {
         current = null;
     }
 
     @Override
-    Duration promise(Lease lease, Duration atMost) {
+    Duration requestValidity(Lease lease, Duration atMost) {
         return lease.promise(atMost);
     }
 
     @Override
     boolean isStuck() {
-        Try now = current;
-        return now != null && !now.over;
+        AcquireAttempt now = current;
+        return now != null && !now.isOver;
     }
 
     /** Withdraws, or releases the lock. */
     @Override
     void stop() {
-        Try now = current;
+        AcquireAttempt now = current;
         if (now != null) {
-            host.deliver(SimHost.Kind.TIMER, host.boot, now::stop);
+            host.deliver(SimHost.EventKind.TIMER, host.processNumber, now::stop);
         }
     }
 
     private void pauseThenContend() {
-        if (simulation.ending) {
+        if (simulation.isEnding) {
             return;
         }
         long lease = simulation.settings.lease;
-        long pause = random.below(simulation.calm ? lease / 4 : lease);
-        if (!simulation.calm && simulation.settings.focus == Settings.Focus.EXPIRY && random.percent(30)) {
+        long pause = random.below(simulation.faultsEnded ? lease / 4 : lease);
+        if (!simulation.faultsEnded && simulation.settings.focus == Settings.FaultFocus.EXPIRY && random.percent(30)) {
             pause = random.below(30 * lease);
         }
-        Try before = current;
+        AcquireAttempt before = current;
         host.after(pause, () -> {
-            if (current == before && !simulation.ending) {
+            if (current == before && !simulation.isEnding) {
                 contend();
             }
         });
@@ -107,28 +107,28 @@ final class SimContender extends SimApp {
 
     private void contend() {
         lock = simulation.operator.configure(lock);
-        Duration patience = patience();
-        Try next = new Try(WaitMode.of(patience) instanceof WaitMode.WhileVanished);
+        Duration patience = waitTime();
+        AcquireAttempt next = new AcquireAttempt(WaitMode.of(patience) instanceof WaitMode.WhileVanished);
         current = next;
         Contender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;
-        if (simulation.settings.standings && !simulation.calm) {
+        if (simulation.settings.usesPriorities && !simulation.faultsEnded) {
             contender.stand(random.oneOf(Standing.values()));
             host.after(
                     random.below(4 * simulation.settings.lease),
                     () -> contender.stand(random.oneOf(Standing.values())));
         }
         contender.start();
-        if (!simulation.calm && random.percent(10)) {
+        if (!simulation.faultsEnded && random.percent(10)) {
             host.after(random.below(2 * simulation.settings.lease), next::withdraw);
         }
     }
 
-    private Duration patience() {
+    private Duration waitTime() {
         long lease = simulation.settings.lease;
-        return simulation.calm
+        return simulation.faultsEnded
                 ? Contender.FOREVER
-                : switch ((int) random.below(simulation.settings.impatient ? 3 : 10)) {
+                : switch ((int) random.below(simulation.settings.usesShortWaits ? 3 : 10)) {
                     case 0 -> Duration.ZERO;
                     case 1 -> random.percent(30) ? whileVanished() : Duration.ofNanos(random.below(3 * lease));
                     default -> Contender.FOREVER;
@@ -141,35 +141,35 @@ final class SimContender extends SimApp {
     }
 
     /** One try to acquire the lock, and the lease that follows. */
-    private final class Try implements Contender.Listener {
+    private final class AcquireAttempt implements Contender.Listener {
         private @Nullable Contender contender;
         private @Nullable Lease lease;
-        private final boolean watches;
+        private final boolean waitsForVanishedHolder;
         private final long startedAt = simulation.now;
         private boolean withdrawn;
-        private boolean over;
+        private boolean isOver;
         private boolean ended;
         private Departure departure = Departure.VANISHED;
         /** The try of a crashed process whose lease this one resumes. */
-        private @Nullable Try resumes;
+        private @Nullable AcquireAttempt resumes;
         /** How the lease is released, once a hand-over has begun. */
         private @Nullable Departure handsOver;
 
-        Try(boolean watches) {
-            this.watches = watches;
+        AcquireAttempt(boolean watches) {
+            this.waitsForVanishedHolder = watches;
         }
 
         @Override
         public void onResult(Acquisition acquisition) {
-            if (over) {
+            if (isOver) {
                 throw new Violation("a contender received two results");
             }
-            over = true;
-            if (watches) {
+            isOver = true;
+            if (waitsForVanishedHolder) {
                 simulation.statistics.add(Count.WATCHES);
-                simulation.checker.watched(SimContender.this, simulation.now - startedAt);
+                simulation.checker.onWatchEnded(SimContender.this, simulation.now - startedAt);
             }
-            Try before = resumes;
+            AcquireAttempt before = resumes;
             if (before != null) {
                 resumes = null;
                 onResumed(before, acquisition);
@@ -178,8 +178,8 @@ final class SimContender extends SimApp {
                 if (withdrawn) {
                     return; // The engine releases it.
                 }
-                simulation.checker.acquired(SimContender.this, acquired);
-                if (simulation.settings.resumes && random.percent(95)) {
+                simulation.checker.onAcquired(SimContender.this, acquired);
+                if (simulation.settings.resumesLeases && random.percent(95)) {
                     acquired.save(note(acquired));
                     saved = this;
                 }
@@ -190,17 +190,17 @@ final class SimContender extends SimApp {
             }
         }
 
-        private void onResumed(Try before, Acquisition acquisition) {
+        private void onResumed(AcquireAttempt before, Acquisition acquisition) {
             Lease last = Objects.requireNonNull(before.lease);
             if (!(acquisition instanceof Acquired(Lease again))) {
-                simulation.checker.notResumed(last);
+                simulation.checker.onNotResumed(last);
                 saved = null;
                 pauseThenContend();
                 return;
             }
             lease = again;
             saved = this;
-            simulation.checker.resumed(SimContender.this, last, again);
+            simulation.checker.onResumed(SimContender.this, last, again);
             if (before.handsOver == null) {
                 hold(again);
             } else {
@@ -225,12 +225,12 @@ final class SimContender extends SimApp {
                     throw new Violation("a lease ended that was never acquired: " + ending);
                 }
                 if (ending == LeaseEvent.Ending.RELEASED) {
-                    simulation.checker.released(lease, departure);
+                    simulation.checker.onReleased(lease, departure);
                 }
                 simulation.statistics.add(
                         switch (ending) {
                             case RELEASED -> Count.RELEASES;
-                            case LOST -> Count.LOST;
+                            case LOST -> Count.LEASES_LOST;
                             case OVERDUE -> Count.OVERDUE;
                         });
                 pauseThenContend();
@@ -249,7 +249,7 @@ final class SimContender extends SimApp {
             long time = random.percent(70) ? random.below(leaseTime) : random.below(6 * leaseTime);
             if (random.percent(10)) {
                 // At most the longest lease that the node set, or else the lock, allows.
-                Duration most = simulation.settings.admitsEarly ? lock.leaseDuration() : simulation.settings.longest;
+                Duration most = simulation.settings.admitsEarly ? lock.leaseDuration() : simulation.settings.maxLeaseDuration;
                 long longer = leaseTime + random.below(Math.max(0, most.toNanos() - leaseTime) + 1);
                 host.after(random.below(2 * leaseTime), () -> held.renew(Duration.ofMillis(longer / 1_000_000)));
             }
@@ -257,13 +257,13 @@ final class SimContender extends SimApp {
                 Duration bound = Duration.ofNanos(1 + random.below(leaseTime));
                 host.after(random.below(time + 1), () -> held.limit(Optional.of(bound)));
             }
-            simulation.faults.mayCrashWithin(host, time + leaseTime / 4, 12);
+            simulation.faultInjector.mayCrashWithin(host, time + leaseTime / 4, 12);
             host.after(time, () -> {
                 switch ((int) random.below(6)) {
                     case 0 -> handOver(held, Departure.IN_ORDER);
                     case 1 -> {
                         simulation.statistics.add(Count.VANISHED);
-                        simulation.checker.vanished(held);
+                        simulation.checker.onVanished(held);
                         handOver(held, Departure.VANISHED);
                     }
                     default -> release(held);
@@ -278,7 +278,7 @@ final class SimContender extends SimApp {
             handsOver = handsOver == Departure.VANISHED ? handsOver : how;
             held.stopPromising().thenRun(() -> {
                 if (simulation.now > begunAt && held.isHeld()) {
-                    simulation.statistics.add(Count.PROMISES_KEPT);
+                    simulation.statistics.add(Count.HANDOVERS_AWAITING_VALIDITY);
                 }
                 departure = held.isHeld() ? how : departure;
                 held.release(successor, how);
@@ -286,15 +286,15 @@ final class SimContender extends SimApp {
         }
 
         private void release(Lease held) {
-            simulation.checker.stopped(SimContender.this, held);
+            simulation.checker.onStopped(SimContender.this, held);
             departure = held.isHeld() ? Departure.IN_ORDER : departure;
             if (random.percent(40)) {
                 held.release();
             } else if (random.percent(5)) {
-                simulation.statistics.add(Count.KEPT);
+                simulation.statistics.add(Count.RELEASED_AND_KEPT);
                 if (saved == this && held.isHeld()) { // The next process finishes it if this one cannot.
-                    simulation.checker.released(held, Departure.IN_ORDER);
-                    simulation.faults.mayCrashWithin(host, 0, 30);
+                    simulation.checker.onReleased(held, Departure.IN_ORDER);
+                    simulation.faultInjector.mayCrashWithin(host, 0, 30);
                 }
                 held.releaseAndKeep(Duration.ofNanos(1_000_000 + random.below(simulation.settings.lease)));
             } else {
@@ -306,11 +306,11 @@ final class SimContender extends SimApp {
         }
 
         boolean isOver() {
-            return over && (lease == null || ended);
+            return isOver && (lease == null || ended);
         }
 
         void withdraw() {
-            if (!over && contender != null) {
+            if (!isOver && contender != null) {
                 withdrawn = true;
                 contender.withdraw();
             }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import dev.holdfast.redlock.SimLockNode.Answer;
+import dev.holdfast.redlock.SimLockNode.Response;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -9,27 +9,27 @@ import java.util.function.Supplier;
 /** One client's two connections to an external node. Each may reach another server. */
 final class SimExternalNode implements ExternalNode {
 
-    private static final Reply OTHER_SET = new Reply.NoVote("its marker has another place or longest lease");
-    private static final Reply OTHER_NUMBER = new Reply.Unreachable("its node set has another number of nodes");
+    private static final Reply OTHER_SET_REPLY = new Reply.NoVote("its marker has another place or longest lease");
+    private static final Reply OTHER_NODE_COUNT_REPLY = new Reply.Unreachable("its node set has another number of nodes");
 
     private final Simulation simulation;
     private final SimHost host;
-    private final int place;
-    private final int places;
-    private final long longestMillis;
+    private final int nodeIndex;
+    private final int nodeCount;
+    private final long maxLeaseMillis;
     private final Supplier<SimNode> address;
     private final SimLockNode locks;
-    private SimLockNode lookout;
+    private SimLockNode probeConnection;
 
-    SimExternalNode(Simulation simulation, SimHost host, SimClusters.Config config, int place) {
+    SimExternalNode(Simulation simulation, SimHost host, SimClusters.Config config, int nodeIndex) {
         this.simulation = simulation;
         this.host = host;
-        this.place = place;
-        this.places = config.slots().size();
-        this.longestMillis = config.longest().toMillis();
-        this.address = () -> simulation.addresses.server(host, config.slots().get(place));
+        this.nodeIndex = nodeIndex;
+        this.nodeCount = config.slots().size();
+        this.maxLeaseMillis = config.maxLeaseDuration().toMillis();
+        this.address = () -> simulation.addresses.server(host, config.slots().get(nodeIndex));
         this.locks = new SimLockNode(simulation, host, address);
-        this.lookout = new SimLockNode(simulation, host, address.get());
+        this.probeConnection = new SimLockNode(simulation, host, address.get());
     }
 
     @Override
@@ -39,14 +39,14 @@ final class SimExternalNode implements ExternalNode {
                 (server, sentAt) -> {
                     server.state.external.guard();
                     if (isOfAnotherSet(server.state.external)) {
-                        return new Answer(OTHER_SET, () -> onReply.accept(OTHER_SET, Optional.empty()));
+                        return new Response(OTHER_SET_REPLY, () -> onReply.accept(OTHER_SET_REPLY, Optional.empty()));
                     }
                     Reply reply = server.apply(request, sentAt);
-                    Optional<Voter> voter = server.state.external.voter(place, places);
-                    if (voter.isPresent() && voter.get().members().places().size() != places) {
-                        return new Answer(OTHER_NUMBER, () -> onReply.accept(OTHER_NUMBER, Optional.empty()));
+                    Optional<Voter> voter = server.state.external.voter(nodeIndex, nodeCount);
+                    if (voter.isPresent() && voter.get().members().places().size() != nodeCount) {
+                        return new Response(OTHER_NODE_COUNT_REPLY, () -> onReply.accept(OTHER_NODE_COUNT_REPLY, Optional.empty()));
                     }
-                    return new Answer(reply, () -> onReply.accept(reply, voter));
+                    return new Response(reply, () -> onReply.accept(reply, voter));
                 },
                 failure -> onReply.accept(failure, Optional.empty()));
     }
@@ -54,14 +54,14 @@ final class SimExternalNode implements ExternalNode {
     @Override
     public void look(Look look, Consumer<Sight> onSight) {
         if (look.afresh()) {
-            lookout = new SimLockNode(simulation, host, address.get());
+            probeConnection = new SimLockNode(simulation, host, address.get());
         }
-        lookout.send(
+        probeConnection.send(
                 new Request.Status(look.nonce()),
                 (server, _) -> {
                     Sight sight = sight(server, look);
-                    simulation.log("node", place, "look of host" + host.index, sight);
-                    return new Answer(sight.status(), () -> {
+                    simulation.log("node", nodeIndex, "look of host" + host.index, sight);
+                    return new Response(sight.status(), () -> {
                         if (locks.server() != server) {
                             locks.reconnect();
                         }
@@ -69,36 +69,36 @@ final class SimExternalNode implements ExternalNode {
                     });
                 },
                 failure -> onSight.accept(Sight.without(failure)));
-        lookout.flush();
+        probeConnection.flush();
     }
 
     private boolean isOfAnotherSet(ExternalState server) {
-        return server.hasOtherPlace(place) || server.hasOtherLongest(longestMillis);
+        return server.hasOtherPlace(nodeIndex) || server.hasOtherMaxLease(maxLeaseMillis);
     }
 
     /** The script refuses another place before it writes. The client finds the other differences in the answer. */
     private Sight sight(SimNode server, Look look) {
         ExternalState state = server.state.external;
-        if (state.hasOtherPlace(place)) {
-            return Sight.refused(server.state.run, OTHER_SET);
+        if (state.hasOtherPlace(nodeIndex)) {
+            return Sight.refused(server.state.runId, OTHER_SET_REPLY);
         }
-        Sight sight = state.look(look, server.clockMillis());
-        if (sight.members().places().size() != places) {
-            return Sight.without(OTHER_NUMBER);
+        Sight sight = state.probe(look, server.clockMillis());
+        if (sight.members().places().size() != nodeCount) {
+            return Sight.without(OTHER_NODE_COUNT_REPLY);
         }
-        return isOfAnotherSet(state) ? Sight.refused(sight.run(), OTHER_SET) : sight;
+        return isOfAnotherSet(state) ? Sight.refused(sight.run(), OTHER_SET_REPLY) : sight;
     }
 
     @Override
     public void change(Change change, Consumer<Boolean> onChanged) {
-        lookout.send(
+        probeConnection.send(
                 change instanceof Change.Admit admission ? admission.admit() : new Request.Status(""),
                 (server, _) -> {
-                    boolean changed = server.change(place, change);
-                    return new Answer(changed ? new Reply.Done() : new Reply.Stale(), () -> onChanged.accept(changed));
+                    boolean changed = server.change(nodeIndex, change);
+                    return new Response(changed ? new Reply.Done() : new Reply.Stale(), () -> onChanged.accept(changed));
                 },
                 _ -> onChanged.accept(false));
-        lookout.flush();
+        probeConnection.flush();
     }
 
     @Override

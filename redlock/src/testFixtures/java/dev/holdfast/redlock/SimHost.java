@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 final class SimHost {
 
     /** The events that a process receives. */
-    enum Kind {
+    enum EventKind {
         TIMER,
         REPLY,
         PUSH
@@ -26,7 +26,7 @@ final class SimHost {
     final boolean[] cutFrom;
     final SimApp[] apps;
     /** The number of the current process. Events for earlier processes are dropped. */
-    int boot;
+    int processNumber;
 
     boolean alive;
     /** Whether a process that resumes handles its timeouts before replies that arrived in time. */
@@ -55,7 +55,7 @@ final class SimHost {
         }
     }
 
-    private record Delivery(Kind kind, int boot, Runnable task) {}
+    private record Delivery(EventKind kind, int processNumber, Runnable task) {}
 
     Redlock engine() {
         Redlock running = engine;
@@ -73,7 +73,7 @@ final class SimHost {
 
     /** Starts a new process with the same name. */
     void start() {
-        boot++;
+        processNumber++;
         alive = true;
         List<LockNode> nodes = new ArrayList<>();
         SimClusters.Config config = simulation.clusters.config(this);
@@ -88,14 +88,14 @@ final class SimHost {
         engine = new Redlock(
                 nodes,
                 simulation.clusters.name(index),
-                config.longest(),
-                new World(this, new SimRandom(simulation.random.nextLong())),
+                config.maxLeaseDuration(),
+                new SimEnvironment(this, new SimRandom(simulation.random.nextLong())),
                 RedlockObserver.NONE,
                 simulation.clientRules,
                 simulation.clusters.clusters(this));
         RequestBatcher rounds = engine.contenderContext().engine.batcher;
         rounds.onBatchJoined(period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
-        if (simulation.settings.resumes) {
+        if (simulation.settings.resumesLeases) {
             engine.keepIn(directory.open(), "set");
         }
         simulation.operator.runIn(this);
@@ -103,19 +103,19 @@ final class SimHost {
         for (SimApp app : apps) {
             app.start();
         }
-        if (simulation.settings.resumes) {
-            deliver(Kind.TIMER, boot, engine::dropSaved);
+        if (simulation.settings.resumesLeases) {
+            deliver(EventKind.TIMER, processNumber, engine::dropSaved);
         }
     }
 
     /** Each third process sends only what a released version does. So a crash is often an upgrade or a rollback. */
-    boolean isReleased(int ofBoot) {
+    boolean runsReleasedVersion(int ofBoot) {
         return (simulation.settings.seed + index + ofBoot) % 3 == 0;
     }
 
     void crash() {
         crashFor(() -> {
-            boolean isQuick = simulation.settings.resumes && simulation.random.nextBoolean();
+            boolean isQuick = simulation.settings.resumesLeases && simulation.random.nextBoolean();
             return simulation.random.below(simulation.settings.lease / (isQuick ? 10 : 1));
         });
     }
@@ -123,15 +123,15 @@ final class SimHost {
     /** @param nanos until the next process starts */
     void crashFor(LongSupplier nanos) {
         simulation.statistics.add(Count.CRASHES);
-        simulation.checker.crashed(this);
-        boot++;
+        simulation.checker.onCrashed(this);
+        processNumber++;
         alive = false;
         backlog.clear();
         engine = null;
         for (SimApp app : apps) {
-            app.crashed();
+            app.onCrashed();
         }
-        simulation.at(simulation.now + nanos.getAsLong(), this::start);
+        simulation.scheduleAt(simulation.now + nanos.getAsLong(), this::start);
     }
 
     /** Pauses the process. If the machine is suspended as well, only its boot-time clock advances. */
@@ -143,7 +143,7 @@ final class SimHost {
             clock.setRate(SimClock.MONOTONIC, 0, simulation.now);
             clock.setRate(SimClock.RAW, 0, simulation.now);
         }
-        simulation.at(pausedUntil, this::resume);
+        simulation.scheduleAt(pausedUntil, this::resume);
     }
 
     boolean isPaused() {
@@ -167,46 +167,46 @@ final class SimHost {
         List<Delivery> due = new ArrayList<>(backlog);
         backlog.clear();
         switch ((int) simulation.random.below(3)) {
-            case 0 -> due.sort((a, b) -> Boolean.compare(a.kind != Kind.TIMER, b.kind != Kind.TIMER));
-            case 1 -> due.sort((a, b) -> Boolean.compare(a.kind == Kind.TIMER, b.kind == Kind.TIMER));
+            case 0 -> due.sort((a, b) -> Boolean.compare(a.kind != EventKind.TIMER, b.kind != EventKind.TIMER));
+            case 1 -> due.sort((a, b) -> Boolean.compare(a.kind == EventKind.TIMER, b.kind == EventKind.TIMER));
             default -> {}
         }
         timeoutsFirst = simulation.random.nextBoolean();
         for (Delivery delivery : due) {
-            deliver(delivery.kind, delivery.boot, delivery.task);
+            deliver(delivery.kind, delivery.processNumber, delivery.task);
         }
         timeoutsFirst = false;
     }
 
     // ------ events
 
-    void deliver(Kind kind, int toBoot, Runnable task) {
-        if (toBoot != boot || !alive) {
+    void deliver(EventKind kind, int toBoot, Runnable task) {
+        if (toBoot != processNumber || !alive) {
             return;
         }
         if (isPaused()) {
             backlog.add(new Delivery(kind, toBoot, task));
             return;
         }
-        simulation.checker.before(this);
+        simulation.checker.beforeEvent(this);
         task.run();
-        simulation.checker.after(this);
+        simulation.checker.afterEvent(this);
     }
 
     /** Sets a timer on the monotonic clock, like a real one. Some timers run late. */
     Environment.Timer after(long nanos, Runnable task) {
-        Alarm timer = new Alarm(clock.read(SimClock.MONOTONIC, simulation.now) + Math.min(nanos, 1L << 60), task);
-        long late = !simulation.calm && simulation.random.percent(3)
+        SimTimer timer = new SimTimer(clock.read(SimClock.MONOTONIC, simulation.now) + Math.min(nanos, 1L << 60), task);
+        long late = !simulation.faultsEnded && simulation.random.percent(3)
                 ? simulation.random.below(simulation.settings.lease / 20)
                 : 0;
         if (nanos < 1L << 55) {
-            simulation.at(clock.after(SimClock.MONOTONIC, nanos, simulation.now) + late, timer);
+            simulation.scheduleAt(clock.trueTimeAfter(SimClock.MONOTONIC, nanos, simulation.now) + late, timer);
         }
         return timer;
     }
 
     /** The engine's environment. Sometimes its tasks are delayed, as if another thread were running tasks. */
-    private record World(SimHost host, SimRandom random) implements Environment {
+    private record SimEnvironment(SimHost host, SimRandom random) implements Environment {
         @Override
         public Tick now() {
             return host.tick();
@@ -229,7 +229,7 @@ final class SimHost {
 
         @Override
         public void work(Runnable tasks) {
-            if (!host.simulation.calm && host.simulation.random.percent(5)) {
+            if (!host.simulation.faultsEnded && host.simulation.random.percent(5)) {
                 host.after(host.simulation.random.below(host.simulation.settings.lease / 50), tasks);
             } else {
                 tasks.run();
@@ -247,28 +247,28 @@ final class SimHost {
         }
     }
 
-    private final class Alarm implements Environment.Timer, Runnable {
+    private final class SimTimer implements Environment.Timer, Runnable {
         private final long due;
         private final Runnable task;
-        private final int setBy = boot;
+        private final int ownerProcessNumber = processNumber;
         private boolean cancelled;
 
-        Alarm(long due, Runnable task) {
+        SimTimer(long due, Runnable task) {
             this.due = due;
             this.task = task;
         }
 
         @Override
         public void run() {
-            if (cancelled || setBy != boot) {
+            if (cancelled || ownerProcessNumber != processNumber) {
                 return;
             }
             long left = due - clock.read(SimClock.MONOTONIC, simulation.now);
             if (left > 0) { // The clock was slewed meanwhile.
-                simulation.at(clock.after(SimClock.MONOTONIC, left, simulation.now) + 1000, this);
+                simulation.scheduleAt(clock.trueTimeAfter(SimClock.MONOTONIC, left, simulation.now) + 1000, this);
                 return;
             }
-            deliver(Kind.TIMER, setBy, () -> {
+            deliver(EventKind.TIMER, ownerProcessNumber, () -> {
                 if (!cancelled) {
                     task.run();
                 }
@@ -283,16 +283,16 @@ final class SimHost {
 
     // ------ for the checks
 
-    void sending(Request request) {
+    void onSending(Request request) {
         if (request instanceof Request.Acquire acquire) {
-            app(acquire.lock()).sending(Settings.entry(acquire.lock()), acquire.attempt());
+            app(acquire.lock()).onSending(Settings.entry(acquire.lock()), acquire.attempt());
         }
         if (!(request instanceof Request.Status || request instanceof Request.Observe)) {
-            simulation.faults.onSending(this);
+            simulation.faultInjector.onSending(this);
         }
     }
 
-    void answered(Request request) {
+    void onResponse(Request request) {
         if (request instanceof Request.Release release) {
             app(release.lock()).onReleaseAnswered(release.attempt());
         }

@@ -43,7 +43,7 @@ final class SimLeader extends SimApp {
         private Lease lease;
         private boolean mustHandOver;
         private long endedAt;
-        private int releaseAnswers;
+        private int releaseResponses;
 
         ObservedTerm(Lease lease, String attempt) {
             this.lease = lease;
@@ -74,21 +74,21 @@ final class SimLeader extends SimApp {
                     .thenRun(() -> driver().lease().ifPresent(this::onResumed))
                     .whenComplete((_, bug) -> Optional.ofNullable(bug).ifPresent(simulation::report));
             election().start();
-            disturbLater();
+            scheduleRandomInput();
         });
     }
 
     private void run(Runnable task) {
-        host.deliver(SimHost.Kind.TIMER, host.boot, task);
+        host.deliver(SimHost.EventKind.TIMER, host.processNumber, task);
     }
 
     @Override
-    void crashed() {
+    void onCrashed() {
         releasing = null;
     }
 
     @Override
-    void wake() {
+    void onFaultsEnded() {
         run(() -> {
             List.of(Condition.values()).forEach(condition -> election().allow(condition, true));
             election().suspend(false);
@@ -99,7 +99,7 @@ final class SimLeader extends SimApp {
     @Override
     void stop() {
         run(() -> {
-            driver().lease().ifPresent(lease -> simulation.checker.stopped(this, lease));
+            driver().lease().ifPresent(lease -> simulation.checker.onStopped(this, lease));
             election().close();
         });
     }
@@ -110,7 +110,7 @@ final class SimLeader extends SimApp {
     }
 
     @Override
-    Duration promise(Lease lease, Duration atMost) {
+    Duration requestValidity(Lease lease, Duration atMost) {
         return election().promise(atMost) instanceof Leadership.Leading leading
                         && leading.fencingToken() == lease.fencingToken()
                 ? leading.validFor()
@@ -119,7 +119,7 @@ final class SimLeader extends SimApp {
 
     private void onResumed(Lease lease) {
         ObservedTerm term = Objects.requireNonNull(last);
-        simulation.checker.resumed(this, term.lease, lease);
+        simulation.checker.onResumed(this, term.lease, lease);
         term.lease = lease;
         if (term.mustHandOver) {
             simulation.statistics.add(Count.RESUMED_HANDOVERS);
@@ -136,7 +136,7 @@ final class SimLeader extends SimApp {
             when term != null && term.lease.isHeld() -> {
                 return onReleasing(term, lost.reason() == Reason.UNHEALTHY ? Departure.VANISHED : driver().departure());
             }
-            case ElectionEvent.Lost _ -> simulation.statistics.add(Count.LOST);
+            case ElectionEvent.Lost _ -> simulation.statistics.add(Count.LEASES_LOST);
             default -> {}
         }
         return CompletableFuture.completedFuture(null);
@@ -146,12 +146,12 @@ final class SimLeader extends SimApp {
         if (last == null || last.lease != lease) {
             require(election().mayLead() && !election().isSuspended(), I18, "a term began");
             last = new ObservedTerm(lease, sent(lease).attempt);
-            simulation.checker.acquired(this, lease);
+            simulation.checker.onAcquired(this, lease);
         }
         ObservedTerm term = last;
         long time = upToLeases(random.percent(70) ? 1 : 6);
-        simulation.faults.mayCrashWithin(host, time + simulation.settings.lease, 20);
-        if (!simulation.calm && simulation.settings.faultEvery > 0 && random.percent(10)) {
+        simulation.faultInjector.mayCrashWithin(host, time + simulation.settings.lease, 20);
+        if (!simulation.faultsEnded && simulation.settings.faultInterval > 0 && random.percent(10)) {
             host.after(random.below(time + 1), this::announceEnd);
         }
         host.after(time, () -> leave(term));
@@ -159,11 +159,11 @@ final class SimLeader extends SimApp {
 
     /** The kill may come sooner or later than announced. */
     private void announceEnd() {
-        if (!simulation.calm) {
-            int boot = host.boot;
+        if (!simulation.faultsEnded) {
+            int boot = host.processNumber;
             host.engine().expireAfter(Duration.ofNanos(upToLeases(0.5)));
-            simulation.at(simulation.now + upToLeases(1), () -> {
-                if (host.boot == boot) {
+            simulation.scheduleAt(simulation.now + upToLeases(1), () -> {
+                if (host.processNumber == boot) {
                     host.crash();
                 }
             });
@@ -173,7 +173,7 @@ final class SimLeader extends SimApp {
     private void leave(ObservedTerm term) {
         Optional<Duration> standDown = Optional.of(Duration.ofNanos(random.nextBoolean() ? 0 : upToLeases(0.5)));
         if (random.nextBoolean()) {
-            simulation.checker.stopped(this, term.lease);
+            simulation.checker.onStopped(this, term.lease);
             election().resign(term.lease.fencingToken(), standDown);
             return;
         }
@@ -191,8 +191,8 @@ final class SimLeader extends SimApp {
             term.mustHandOver = true;
             boolean leads = driver().lease().equals(Optional.of(term.lease));
             require(!leads || !term.lease.isPromising(), I17, "the leader still extends its promises");
-            if (simulation.calm) {
-                long latest = 2 * simulation.settings.longestPromise.toNanos() + TIMEOUT;
+            if (simulation.faultsEnded) {
+                long latest = 2 * simulation.settings.maxRequestedValidity.toNanos() + TIMEOUT;
                 host.after(latest, () -> require(!term.lease.isHeld(), I17, "the lease is still held"));
             }
         });
@@ -203,16 +203,16 @@ final class SimLeader extends SimApp {
         releasing = term;
         term.endedAt = host.tick().monotonic();
         CompletableFuture<Void> listener = new CompletableFuture<>();
-        if (simulation.calm || random.percent(95)) {
+        if (simulation.faultsEnded || random.percent(95)) {
             host.after(random.nextBoolean() ? 0 : upToLeases(0.1), () -> listener.complete(null));
         }
         if (random.percent(20)) {
-            host.after(random.below(2 * simulation.settings.baseDelay), this::disturb);
+            host.after(random.below(2 * simulation.settings.baseDelay), this::sendRandomInput);
         }
         term.lease.ended().thenAccept(ending -> {
             if (ending == LeaseEvent.Ending.RELEASED) {
                 simulation.statistics.add(Count.RELEASES);
-                simulation.checker.released(term.lease, departure);
+                simulation.checker.onReleased(term.lease, departure);
                 require(listener.isDone() || hasTimedOut(term), I15, "a listener still works as leader");
             }
         });
@@ -226,30 +226,30 @@ final class SimLeader extends SimApp {
     @Override
     void onReleaseAnswered(String attempt) {
         if (releasing != null && releasing.attempt.equals(attempt)) {
-            releasing.releaseAnswers++;
+            releasing.releaseResponses++;
         }
     }
 
     @Override
-    void sending(int entry, String attempt) {
+    void onSending(int entry, String attempt) {
         ObservedTerm term = releasing;
         releasing = null;
         if (term != null && term.lease.ended().getNow(LeaseEvent.Ending.RELEASED) == LeaseEvent.Ending.RELEASED) {
-            require(term.releaseAnswers >= election().quorum() || hasTimedOut(term), I16, "an attempt began");
+            require(term.releaseResponses >= election().quorum() || hasTimedOut(term), I16, "an attempt began");
         }
-        super.sending(entry, attempt);
+        super.onSending(entry, attempt);
     }
 
-    private void disturbLater() {
+    private void scheduleRandomInput() {
         host.after(upToLeases(8), () -> {
-            disturb();
-            disturbLater();
+            sendRandomInput();
+            scheduleRandomInput();
         });
     }
 
     /** Gives the election an input that may come in any phase. */
-    private void disturb() {
-        if (simulation.calm) {
+    private void sendRandomInput() {
+        if (simulation.faultsEnded) {
             return;
         }
         switch ((int) random.below(4)) {
@@ -266,7 +266,7 @@ final class SimLeader extends SimApp {
                 host.after(upToLeases(2), () -> election().suspend(false));
             }
             case 2 -> {
-                election().stand(simulation.settings.standings ? random.oneOf(Standing.values()) : Standing.WORKS);
+                election().stand(simulation.settings.usesPriorities ? random.oneOf(Standing.values()) : Standing.WORKS);
                 election().giveWay();
             }
             default -> election().change(lock);

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 final class SimLockNode implements LockNode {
 
     /** In nanoseconds. After a stall, a node may serve new connections for this long before it reads a closed one. */
-    private static final long LATEST_READ = 200_000_000;
+    private static final long MAX_READ_DELAY_NANOS = 200_000_000;
 
     private final Simulation simulation;
     private final SimHost host;
@@ -41,7 +41,7 @@ final class SimLockNode implements LockNode {
         this.server = server;
         this.connection = new Connection(server.get());
         this.slot = connection.node.slot;
-        this.boot = host.boot;
+        this.boot = host.processNumber;
         this.address = "node" + slot;
     }
 
@@ -60,15 +60,15 @@ final class SimLockNode implements LockNode {
 
     /** What a server does with a request, at this true time of sending. It returns how the sender gets the answer. */
     @FunctionalInterface
-    interface Step {
-        Answer on(SimNode node, long sentAt);
+    interface ServerAction {
+        Response on(SimNode node, long sentAt);
     }
 
-    record Answer(Reply reply, Runnable delivery) {}
+    record Response(Reply reply, Runnable delivery) {}
 
     private static final class Call {
         private final Request request;
-        private final Step step;
+        private final ServerAction serverAction;
         private final Consumer<Reply> onFailure;
         private final Connection connection;
         private long sentAt;
@@ -76,9 +76,9 @@ final class SimLockNode implements LockNode {
         private boolean timed;
         private boolean done;
 
-        Call(Request request, Step step, Consumer<Reply> onFailure, Connection connection) {
+        Call(Request request, ServerAction serverAction, Consumer<Reply> onFailure, Connection connection) {
             this.request = request;
-            this.step = step;
+            this.serverAction = serverAction;
             this.onFailure = onFailure;
             this.connection = connection;
         }
@@ -94,17 +94,17 @@ final class SimLockNode implements LockNode {
         send(
                 request,
                 (node, sentAt) -> {
-                    Reply answer = host.isReleased(boot) || simulation.settings.mistake.isPresent()
+                    Reply answer = host.runsReleasedVersion(boot) || simulation.settings.mistake.isPresent()
                             ? node.apply(request, sentAt)
                             : node.applyAlsoInQuarantine(request, sentAt);
-                    return new Answer(answer, () -> reply.accept(answer));
+                    return new Response(answer, () -> reply.accept(answer));
                 },
                 reply);
     }
 
-    void send(Request request, Step step, Consumer<Reply> onFailure) {
-        host.sending(request);
-        queued.add(new Call(request, step, onFailure, connection));
+    void send(Request request, ServerAction serverAction, Consumer<Reply> onFailure) {
+        host.onSending(request);
+        queued.add(new Call(request, serverAction, onFailure, connection));
     }
 
     /** The server of the present connection. */
@@ -155,24 +155,24 @@ final class SimLockNode implements LockNode {
             timeOut(call);
             return;
         }
-        long arrival = Math.max(call.connection.lastArrival, simulation.now + simulation.delay());
+        long arrival = Math.max(call.connection.lastArrival, simulation.now + simulation.nextMessageDelay());
         call.connection.lastArrival = arrival;
         if (arrival >= call.giveUpAt) {
             timeOut(call);
         }
-        simulation.at(arrival, () -> arrive(call));
+        simulation.scheduleAt(arrival, () -> arrive(call));
         // A status request that arrives twice could give two losses of memory the same nonce. But no real connection
         // delivers a request twice.
         boolean mayComeTwice = !(call.request instanceof Request.Status);
-        if (mayComeTwice && !simulation.calm && simulation.random.percent(simulation.settings.duplicates)) {
+        if (mayComeTwice && !simulation.faultsEnded && simulation.random.percent(simulation.settings.duplicates)) {
             arriveLate(call);
         }
     }
 
     private void arriveLate(Call call) {
-        simulation.at(simulation.now + simulation.random.below(simulation.settings.longDelay), () -> {
-            if (call.connection.node.up && !simulation.calm) {
-                simulation.statistics.add(Count.LATE);
+        simulation.scheduleAt(simulation.now + simulation.random.below(simulation.settings.longDelay), () -> {
+            if (call.connection.node.isUp && !simulation.faultsEnded) {
+                simulation.statistics.add(Count.LATE_REQUESTS);
                 apply(call);
             }
         });
@@ -184,12 +184,12 @@ final class SimLockNode implements LockNode {
             if (node.pausedUntil >= call.giveUpAt) {
                 timeOut(call);
             }
-            simulation.at(node.pausedUntil, () -> arrive(call));
-        } else if (!node.up) {
+            simulation.scheduleAt(node.pausedUntil, () -> arrive(call));
+        } else if (!node.isUp) {
             if (simulation.random.percent(50)) { // The connection is refused.
-                simulation.at(
-                        simulation.now + simulation.delay(),
-                        () -> host.deliver(SimHost.Kind.REPLY, boot, () -> giveUp(call)));
+                simulation.scheduleAt(
+                        simulation.now + simulation.nextMessageDelay(),
+                        () -> host.deliver(SimHost.EventKind.REPLY, boot, () -> giveUp(call)));
             } else {
                 timeOut(call);
             }
@@ -197,8 +197,8 @@ final class SimLockNode implements LockNode {
             reply(call, apply(call));
         } else if (node.keepsRequests) {
             readAfterStall(call);
-        } else if (!simulation.calm && simulation.random.percent(50)) {
-            simulation.statistics.add(Count.LATE);
+        } else if (!simulation.faultsEnded && simulation.random.percent(50)) {
+            simulation.statistics.add(Count.LATE_REQUESTS);
             apply(call);
         }
     }
@@ -207,43 +207,43 @@ final class SimLockNode implements LockNode {
     private void readAfterStall(Call call) {
         Connection closed = call.connection;
         if (closed.readAt < simulation.now) {
-            closed.readAt = simulation.now + simulation.random.below(LATEST_READ);
+            closed.readAt = simulation.now + simulation.random.below(MAX_READ_DELAY_NANOS);
         }
-        simulation.at(closed.readAt, () -> {
-            if (closed.node.up && closed.node.keepsRequests) {
+        simulation.scheduleAt(closed.readAt, () -> {
+            if (closed.node.isUp && closed.node.keepsRequests) {
                 simulation.statistics.add(Count.AFTER_STALL);
                 apply(call);
             }
         });
     }
 
-    private Answer apply(Call call) {
-        Answer answer = call.step.on(call.connection.node, call.sentAt);
-        Reply reply = answer.reply;
+    private Response apply(Call call) {
+        Response response = call.serverAction.on(call.connection.node, call.sentAt);
+        Reply reply = response.reply;
         if (reply instanceof Reply.Done && call.request instanceof Request.Readmit) {
             simulation.statistics.add(Count.RULE_A);
         } else if (reply instanceof Reply.Done && call.request instanceof Request.Admit) {
-            boolean byClock = host.boot == boot && host.admittedByClock(slot);
+            boolean byClock = host.processNumber == boot && host.admittedByClock(slot);
             simulation.statistics.add(byClock ? Count.RULE_C : Count.RULE_B);
         }
-        return answer;
+        return response;
     }
 
-    private void reply(Call call, Answer reply) {
-        if (call.done || host.boot != boot) {
+    private void reply(Call call, Response reply) {
+        if (call.done || host.processNumber != boot) {
             return;
         }
-        long arrival = Math.max(call.connection.lastReply, simulation.now + simulation.delay());
+        long arrival = Math.max(call.connection.lastReply, simulation.now + simulation.nextMessageDelay());
         call.connection.lastReply = arrival;
         if (host.cutFrom[slot] || simulation.isLost() || arrival >= call.giveUpAt) {
             timeOut(call);
         } else {
-            simulation.at(arrival, () -> host.deliver(SimHost.Kind.REPLY, boot, () -> answer(call, reply)));
+            simulation.scheduleAt(arrival, () -> host.deliver(SimHost.EventKind.REPLY, boot, () -> answer(call, reply)));
         }
     }
 
-    private void answer(Call call, Answer answer) {
-        Reply reply = answer.reply;
+    private void answer(Call call, Response response) {
+        Reply reply = response.reply;
         if (call.done) {
             return;
         }
@@ -260,17 +260,17 @@ final class SimLockNode implements LockNode {
                     .contenderContext()
                     .engine
                     .run(() -> host.app(acquire.lock())
-                            .granted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
+                            .onGranted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
         }
-        host.answered(call.request);
-        answer.delivery.run();
+        host.onResponse(call.request);
+        response.delivery.run();
     }
 
     private void timeOut(Call call) {
         if (!call.timed) {
             call.timed = true;
             long at = Math.max(simulation.now, call.giveUpAt);
-            simulation.at(at, () -> host.deliver(SimHost.Kind.TIMER, boot, () -> giveUp(call)));
+            simulation.scheduleAt(at, () -> host.deliver(SimHost.EventKind.TIMER, boot, () -> giveUp(call)));
         }
     }
 
@@ -286,13 +286,13 @@ final class SimLockNode implements LockNode {
         if (connection == broken) {
             connection = new Connection(server.get());
             if (connection.node != broken.node) {
-                subscriptions.forEach((subscription, lock) -> broken.node.move(lock, subscription, connection.node));
+                subscriptions.forEach((subscription, lock) -> broken.node.moveSubscription(lock, subscription, connection.node));
             }
         }
         List<Call> unanswered = List.copyOf(broken.open);
         broken.open.clear();
         unanswered.forEach(each -> each.done = true);
-        unanswered.forEach(each -> host.answered(each.request));
+        unanswered.forEach(each -> host.onResponse(each.request));
         unanswered.forEach(each -> each.onFailure.accept(new Reply.Unreachable("no answer in time")));
         lost.run();
     }

@@ -26,7 +26,7 @@ final class SimNode {
     final boolean durableStorage;
     private final Map<String, LockState> observed = new HashMap<>(4);
     private final Map<String, List<SimSubscription>> subscriptions = new HashMap<>(4);
-    boolean up = true;
+    boolean isUp = true;
     long pausedUntil;
 
     /** Whether the last pause is a stall, after which the node carries out all that waited in its sockets. */
@@ -35,7 +35,7 @@ final class SimNode {
     long jumpedAt;
     private long clockOffsetMillis;
     private long lostAt = Long.MIN_VALUE / 2;
-    private boolean hasForgotten;
+    private boolean hasLostData;
 
     /** The end of the last lease that this node has stored, and of the last one that it has forgotten. */
     private long storedUntil;
@@ -78,7 +78,7 @@ final class SimNode {
 
         SimSubscription(SimHost host, Runnable active, Consumer<Reply.Observed> observer) {
             this.host = host;
-            this.boot = host.boot;
+            this.boot = host.processNumber;
             this.active = active;
             this.observer = observer;
         }
@@ -88,7 +88,7 @@ final class SimNode {
         return simulation.now / 1_000_000 + clockOffsetMillis;
     }
 
-    void jump(long millis) {
+    void jumpClock(long millis) {
         clockOffsetMillis += millis;
         jumpedAt = simulation.now;
     }
@@ -110,28 +110,28 @@ final class SimNode {
      * Restarts the node after a loss of memory. It may be empty, have an old snapshot, or have all the data of a
      * volatile node.
      */
-    void restartForgetful() {
+    void restartWithDataLoss() {
         boolean markerIsVolatile = !state.isDurable();
         NodeState old = snapshot;
         switch ((int) simulation.random.below(4)) {
-            case 0 -> forget(true);
+            case 0 -> loseData(true);
             case 1 -> {
-                forget(old == null);
+                loseData(old == null);
                 if (old != null) {
                     state.restore(old);
                 }
             }
-            default -> forget(!markerIsVolatile);
+            default -> loseData(!markerIsVolatile);
         }
         state.restart(name + "." + ++runs);
     }
 
     /** Deletes all data, like FLUSHALL. */
     void wipe() {
-        forget(true);
+        loseData(true);
     }
 
-    private void forget(boolean wiped) {
+    private void loseData(boolean wiped) {
         if (wiped) {
             state.wipe();
             observed.clear();
@@ -139,8 +139,8 @@ final class SimNode {
         observed.values().forEach(seen -> seen.generation = "");
         lostAt = simulation.now;
         forgottenUntil = storedUntil;
-        hasForgotten = true;
-        simulation.statistics.add(Count.LOSSES);
+        hasLostData = true;
+        simulation.statistics.add(Count.DATA_LOSSES);
     }
 
     // ------ requests
@@ -150,11 +150,11 @@ final class SimNode {
         boolean voting = state.isAdmitted();
         long clock = clockMillis();
         Reply reply;
-        if (request instanceof Request.OnLock ask) {
-            NodeState.Entry before = state.entry(ask.lock(), clock);
+        if (request instanceof Request.OnLock lockRequest) {
+            NodeState.Entry before = state.entry(lockRequest.lock(), clock);
             reply = state.apply(request, clock);
             simulation.log("node", slot, request, reply);
-            check(ask, before, state.entry(ask.lock(), clock), reply, voting, sentAt);
+            check(lockRequest, before, state.entry(lockRequest.lock(), clock), reply, voting, sentAt);
         } else {
             reply = state.apply(request, clock);
             simulation.log("node", slot, request, reply);
@@ -177,7 +177,7 @@ final class SimNode {
         NodeState.Entry after = state.entry(lock, clockMillis());
         LockState seen = observed.computeIfAbsent(lock, _ -> new LockState());
         if (reply.equals(Reply.NoVote.STORED)) {
-            simulation.checker.extended(lock, slot, after.attempt(), sentAt, after.leaseMillis());
+            simulation.checker.onVoteExtended(lock, slot, after.attempt(), sentAt, after.leaseMillis());
             noteLease(after, sentAt);
             seen.sentAt = seen.attempt.equals(after.attempt()) ? Math.max(seen.sentAt, sentAt) : sentAt;
         }
@@ -187,8 +187,8 @@ final class SimNode {
     }
 
     /** Changes an external node. Returns whether that had an effect. */
-    boolean change(int place, Change change) {
-        boolean changed = state.external.change(place, withStorage(change), clockMillis());
+    boolean change(int nodeIndex, Change change) {
+        boolean changed = state.external.change(nodeIndex, withStorage(change), clockMillis());
         simulation.log("node", slot, change, changed);
         if (changed && change instanceof Change.Admit admission) {
             checkAdmit(admission.admit());
@@ -202,8 +202,8 @@ final class SimNode {
     private Change withStorage(Change change) {
         if (durableStorage
                 && simulation.settings.scene.isPresent()
-                && change instanceof Change.Admit(var ask, var expected, var inherited)) {
-            var durable = new Request.Admit(ask.run(), ask.nonce(), ask.floor(), ask.longestLeaseMillis(), true);
+                && change instanceof Change.Admit(var lockRequest, var expected, var inherited)) {
+            var durable = new Request.Admit(lockRequest.run(), lockRequest.nonce(), lockRequest.floor(), lockRequest.longestLeaseMillis(), true);
             return new Change.Admit(durable, expected, inherited);
         }
         return change;
@@ -211,12 +211,12 @@ final class SimNode {
 
     private void checkAdmit(Request request) {
         if (request instanceof Request.Readmit) {
-            require(!hasForgotten, I11, "a node that forgot was admitted at once");
+            require(!hasLostData, I11, "a node that forgot was admitted at once");
         } else {
             require(quarantineIsOver(), I11, "a node was admitted within the longest lease of its loss of memory");
-            hasForgotten = false;
-            if (simulation.now - lostAt < simulation.settings.longest.toNanos()) {
-                simulation.statistics.add(Count.EARLY);
+            hasLostData = false;
+            if (simulation.now - lostAt < simulation.settings.maxLeaseDuration.toNanos()) {
+                simulation.statistics.add(Count.EARLY_ADMISSIONS);
             }
         }
     }
@@ -224,11 +224,11 @@ final class SimNode {
     private boolean quarantineIsOver() {
         return simulation.settings.admitsEarly
                 ? simulation.now >= forgottenUntil
-                : simulation.now - lostAt >= simulation.settings.longest.toNanos();
+                : simulation.now - lostAt >= simulation.settings.maxLeaseDuration.toNanos();
     }
 
     private void check(
-            Request.OnLock ask,
+            Request.OnLock lockRequest,
             NodeState.Entry before,
             NodeState.Entry after,
             Reply reply,
@@ -238,28 +238,28 @@ final class SimNode {
             require(reply instanceof Reply.NoVote, I11, "a vote from a node that was not admitted");
             return;
         }
-        LockState seen = observed.computeIfAbsent(ask.lock(), _ -> new LockState());
+        LockState seen = observed.computeIfAbsent(lockRequest.lock(), _ -> new LockState());
         if (!seen.generation.equals(state.generation())) {
             seen.generation = state.generation();
             seen.owners.clear();
             seen.number = 0;
         }
-        require(after.number() >= seen.number, I5, "a lock's number fell within one generation of a node");
-        seen.number = after.number();
+        require(after.token() >= seen.number, I5, "a lock's number fell within one generation of a node");
+        seen.number = after.token();
         if (!after.owner().equals("-")) {
-            String owner = seen.owners.putIfAbsent(after.number(), after.owner());
+            String owner = seen.owners.putIfAbsent(after.token(), after.owner());
             require(owner == null || owner.equals(after.owner()), I6, "a number has two owners on one node");
         }
         if (before.expiresAt() == 0 && !seen.attempt.equals(LockRecord.FREE)) {
             seen.attempt = LockRecord.FREE;
             simulation.statistics.add(Count.EXPIRED);
         }
-        if (reply instanceof Reply.Granted || (reply instanceof Reply.Done && !(ask instanceof Request.Withdraw))) {
+        if (reply instanceof Reply.Granted || (reply instanceof Reply.Done && !(lockRequest instanceof Request.Withdraw))) {
             boolean sameAttempt = seen.attempt.equals(after.attempt());
-            checkChange(ask, before, after, seen);
+            checkChange(lockRequest, before, after, seen);
             // An acknowledgement counts from when its request was sent. A request that arrives twice is acknowledged
             // once.
-            simulation.checker.written(ask.lock(), slot, after.attempt(), sentAt, after.leaseMillis());
+            simulation.checker.onRecordWritten(lockRequest.lock(), slot, after.attempt(), sentAt, after.leaseMillis());
             noteLease(after, sentAt);
             seen.sentAt = sameAttempt ? Math.max(seen.sentAt, sentAt) : sentAt;
         }
@@ -271,18 +271,18 @@ final class SimNode {
         }
     }
 
-    private void checkChange(Request.OnLock ask, NodeState.Entry before, NodeState.Entry after, LockState seen) {
+    private void checkChange(Request.OnLock lockRequest, NodeState.Entry before, NodeState.Entry after, LockState seen) {
         require(quarantineIsOver(), I11, "a grant within the longest lease of a loss of memory");
         if (before.dirty() && !after.dirty()) {
             require(
-                    ask instanceof Request.Keep
-                            || (ask instanceof Request.Release release && release.departure() == Departure.IN_ORDER),
+                    lockRequest instanceof Request.Keep
+                            || (lockRequest instanceof Request.Release release && release.departure() == Departure.IN_ORDER),
                     I12,
                     "a node became clean without an orderly release");
         }
         boolean sameAttempt = seen.attempt.equals(after.attempt());
-        if (!sameAttempt && !seen.attempt.equals(LockRecord.FREE) && !isGivenBack(ask)) {
-            boolean reserved = ask instanceof Request.Acquire acquire && seen.attempt.equals("~" + acquire.waiter());
+        if (!sameAttempt && !seen.attempt.equals(LockRecord.FREE) && !isGivenBack(lockRequest)) {
+            boolean reserved = lockRequest instanceof Request.Acquire acquire && seen.attempt.equals("~" + acquire.waiter());
             long unchangedFor = simulation.now - seen.sentAt;
             // A reserved or kept record is no lease, and a late request may write it a second time.
             boolean watched = seen.attempt.startsWith("~")
@@ -291,26 +291,26 @@ final class SimNode {
             require(reserved || watched, I7, "a record was taken over before its lease had passed");
             simulation.statistics.add(reserved ? Count.HANDOVERS : Count.TAKEOVERS);
         }
-        count(ask, sameAttempt);
+        count(lockRequest, sameAttempt);
         seen.attempt = after.attempt();
         seen.leaseMillis = after.leaseMillis();
-        simulation.checker.stored(ask.lock(), slot, after.number(), after.owner());
+        simulation.checker.onTokenStored(lockRequest.lock(), slot, after.token(), after.owner());
     }
 
-    private static boolean isGivenBack(Request ask) {
-        return ask instanceof Request.Release || ask instanceof Request.Keep;
+    private static boolean isGivenBack(Request lockRequest) {
+        return lockRequest instanceof Request.Release || lockRequest instanceof Request.Keep;
     }
 
-    private void count(Request.OnLock ask, boolean sameAttempt) {
-        if (ask instanceof Request.Commit) {
+    private void count(Request.OnLock lockRequest, boolean sameAttempt) {
+        if (lockRequest instanceof Request.Commit) {
             simulation.statistics.add(Count.COMMITS);
-        } else if (ask instanceof Request.Renew && !sameAttempt) {
+        } else if (lockRequest instanceof Request.Renew && !sameAttempt) {
             simulation.statistics.add(Count.JOINS);
         }
     }
 
     private void require(boolean holds, Invariant invariant, String otherwise) {
-        if (!holds && !simulation.onlyOutcomes) {
+        if (!holds && !simulation.checksOnlyOutcomes) {
             throw new Violation(invariant, otherwise + ", node " + slot);
         }
     }
@@ -319,16 +319,16 @@ final class SimNode {
 
     void subscribe(String lock, SimSubscription subscription) {
         subscriptions.computeIfAbsent(lock, _ -> new ArrayList<>()).add(subscription);
-        begin(subscription, simulation.now + 2 * simulation.delay());
+        begin(subscription, simulation.now + 2 * simulation.nextMessageDelay());
     }
 
     /** Reports that notifications begin, perhaps again. */
     private void begin(SimSubscription subscription, long at) {
-        simulation.at(at, () -> notifyObserver(subscription, subscription.active));
+        simulation.scheduleAt(at, () -> notifyObserver(subscription, subscription.active));
     }
 
     private static void notifyObserver(SimSubscription subscription, Runnable notice) {
-        subscription.host.deliver(SimHost.Kind.PUSH, subscription.boot, () -> {
+        subscription.host.deliver(SimHost.EventKind.PUSH, subscription.boot, () -> {
             if (!subscription.cancelled) {
                 notice.run();
             }
@@ -344,7 +344,7 @@ final class SimNode {
     }
 
     /** The observer's connection leads to another server now. */
-    void move(String lock, SimSubscription subscription, SimNode to) {
+    void moveSubscription(String lock, SimSubscription subscription, SimNode to) {
         subscriptions.getOrDefault(lock, new ArrayList<>()).remove(subscription);
         to.subscribe(lock, subscription);
     }
@@ -354,24 +354,24 @@ final class SimNode {
         if (all == null || all.isEmpty()) {
             return;
         }
-        all.removeIf(subscription -> subscription.host.boot != subscription.boot);
+        all.removeIf(subscription -> subscription.host.processNumber != subscription.boot);
         for (SimSubscription subscription : all) {
             if (subscription.host.cutFrom[slot] || simulation.isLost()) {
                 begin(subscription, simulation.now + simulation.random.below(simulation.settings.lease));
             } else {
-                simulation.at(
-                        simulation.now + simulation.delay(),
+                simulation.scheduleAt(
+                        simulation.now + simulation.nextMessageDelay(),
                         () -> notifyObserver(subscription, () -> subscription.observer.accept(change)));
             }
         }
     }
 
     /** The number of subscriptions of processes that still run. */
-    int observers() {
+    int observerCount() {
         int count = 0;
         for (List<SimSubscription> all : subscriptions.values()) {
             for (SimSubscription subscription : all) {
-                count += subscription.host.boot == subscription.boot ? 1 : 0;
+                count += subscription.host.processNumber == subscription.boot ? 1 : 0;
             }
         }
         return count;

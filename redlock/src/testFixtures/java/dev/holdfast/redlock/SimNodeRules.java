@@ -10,7 +10,7 @@ class SimNodeRules extends NodeRules {
 
     SimNodeRules(Settings settings) {
         this.keepMillis = settings.keepMillis;
-        this.protectsMembers = !settings.isMistaken() || settings.seed % 3 == 0;
+        this.protectsMembers = !settings.isMisconfigured() || settings.seed % 3 == 0;
     }
 
     @Override

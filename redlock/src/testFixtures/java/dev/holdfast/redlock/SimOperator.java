@@ -41,17 +41,17 @@ final class SimOperator {
             long lease = settings.lease * random.oneOf(1, 1, 2, 4);
             long at = random.below(settings.horizon);
             if (random.percent(10)) {
-                simulation.at(at - settings.lease, this::rollBack);
-                simulation.at(at + settings.lease, () -> isRolledBack = false);
+                simulation.scheduleAt(at - settings.lease, this::rollBack);
+                simulation.scheduleAt(at + settings.lease, () -> isRolledBack = false);
             }
-            simulation.at(at, () -> change(lease));
+            simulation.scheduleAt(at, () -> change(lease));
         }
     }
 
     /** A released operator erases the bound, and a missing bound is the longest lease. */
     private void rollBack() {
         isRolledBack = true;
-        bound = fault == Fault.KEEPS_THE_BOUND_IN_A_ROLLBACK ? bound : settings.longest.toNanos();
+        bound = fault == Fault.KEEPS_THE_BOUND_IN_A_ROLLBACK ? bound : settings.maxLeaseDuration.toNanos();
     }
 
     private void change(long lease) {
@@ -63,7 +63,7 @@ final class SimOperator {
         }
         boolean isSwapped = fault == Fault.PUBLISHES_FIRST;
         (isSwapped ? publish : record).run();
-        simulation.at(simulation.now + random.below(6 * settings.lease), isSwapped ? record : publish);
+        simulation.scheduleAt(simulation.now + random.below(6 * settings.lease), isSwapped ? record : publish);
     }
 
     /** The settings for the next try. They may stay stale for any time. */
@@ -81,7 +81,7 @@ final class SimOperator {
 
     /** The first two hosts are also the operator's replicas, with all the faults of hosts. Both act as its leader. */
     void runIn(SimHost host) {
-        if (settings.admitsEarly && host.index < 2 && !host.isReleased(host.boot)) {
+        if (settings.admitsEarly && host.index < 2 && !host.runsReleasedVersion(host.processNumber)) {
             host.engine().admitEarly(new Replica(host));
         }
     }
@@ -108,7 +108,7 @@ final class SimOperator {
         private <T> CompletionStage<T> respond(T value) {
             CompletableFuture<T> response = new CompletableFuture<>();
             boolean isLost = simulation.isLost();
-            host.after(simulation.delay(), () -> {
+            host.after(simulation.nextMessageDelay(), () -> {
                 if (isLost) {
                     response.completeExceptionally(new IllegalStateException("the API server does not respond"));
                 } else {

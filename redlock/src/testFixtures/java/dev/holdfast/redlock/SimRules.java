@@ -10,7 +10,7 @@ class SimRules extends SafetyRules {
     private boolean admitsByClock;
 
     SimRules(Settings settings) {
-        this.admitsByClock = !settings.wrongWalls;
+        this.admitsByClock = !settings.wrongWallClocks;
     }
 
     /** Call this when a fault leaves too few votes for any other way to admit a node. */

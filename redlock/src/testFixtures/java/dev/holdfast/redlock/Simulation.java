@@ -22,11 +22,11 @@ final class Simulation {
     /** The server in each place. If hosts reach different ones, those of the first host. */
     final SimNode[] nodes;
 
-    final Addresses addresses;
+    final SimAddresses addresses;
     final SimClusters clusters;
     final SimHost[] hosts;
     private final EventQueue events = new EventQueue();
-    final Faults faults;
+    final FaultInjector faultInjector;
     final SimOperator operator;
     private final boolean logs = Boolean.getBoolean("simulation.log");
     private long trace = 1;
@@ -34,11 +34,11 @@ final class Simulation {
     /** True time in nanoseconds. */
     long now;
     /** Whether to check only what affects applications, which is two holders, wrong tokens or no holder. */
-    boolean onlyOutcomes;
+    boolean checksOnlyOutcomes;
     /** Whether all faults have ended. */
-    boolean calm;
+    boolean faultsEnded;
     /** Whether applications have stopped contending. */
-    boolean ending;
+    boolean isEnding;
 
     Simulation(Settings settings, Function<Settings, SafetyRules> clientRules, NodeRules nodeRules) {
         this.settings = settings;
@@ -49,15 +49,15 @@ final class Simulation {
         for (int slot = 0; slot < nodes.length; slot++) {
             nodes[slot] = new SimNode(this, slot, nodeRules);
         }
-        this.addresses = new Addresses(this, nodeRules);
+        this.addresses = new SimAddresses(this, nodeRules);
         this.clusters = new SimClusters(this);
         // The rules of single nodes assume one server in each place.
-        this.onlyOutcomes = settings.isMistaken();
+        this.checksOnlyOutcomes = settings.isMisconfigured();
         this.hosts = new SimHost[settings.clients];
         for (int host = 0; host < hosts.length; host++) {
             hosts[host] = new SimHost(this, host);
         }
-        this.faults = new Faults(this);
+        this.faultInjector = new FaultInjector(this);
         this.operator = new SimOperator(this);
     }
 
@@ -70,7 +70,7 @@ final class Simulation {
         return new Simulation(settings, SimRules::new, new SimNodeRules(settings));
     }
 
-    void at(long time, Runnable event) {
+    void scheduleAt(long time, Runnable event) {
         events.add(Math.max(time, now), event);
     }
 
@@ -97,13 +97,13 @@ final class Simulation {
     }
 
     boolean isLost() {
-        return !calm && random.percent(settings.loss);
+        return !faultsEnded && random.percent(settings.lossPercent);
     }
 
     /** The delay of one message. */
-    long delay() {
+    long nextMessageDelay() {
         long base = settings.baseDelay;
-        if (!calm && random.percent(settings.slow)) {
+        if (!faultsEnded && random.percent(settings.slowPercent)) {
             return random.percent(70) ? random.below(settings.lease / 4) : random.below(5 * settings.lease / 2);
         }
         return base / 2 + random.below(base);
@@ -111,7 +111,7 @@ final class Simulation {
 
     /** @throws Violation if an invariant of the protocol is broken */
     void run() {
-        faults.start();
+        faultInjector.start();
         operator.start();
         addresses.start();
         clusters.start();
@@ -119,14 +119,14 @@ final class Simulation {
             host.start();
         }
         runUntil(settings.horizon);
-        calm = true;
+        faultsEnded = true;
         long healed = now;
-        addresses.correct();
-        clusters.correct();
-        faults.heal();
+        addresses.fixMistake();
+        clusters.fixMisconfiguration();
+        faultInjector.heal();
         for (SimHost host : hosts) {
             for (SimApp app : host.apps) {
-                app.wake();
+                app.onFaultsEnded();
             }
         }
         long recovered = healed + timeToRecover();
@@ -134,11 +134,11 @@ final class Simulation {
             runUntil(recovered);
         }
         // External nodes may take long, but seldom do. What follows a corrected mistake takes two longest leases.
-        while (now < recovered && !checker.areAllHeldSince(healed + 2 * settings.longest.toNanos())) {
+        while (now < recovered && !checker.areAllHeldSince(healed + 2 * settings.maxLeaseDuration.toNanos())) {
             runUntil(Math.min(now + settings.lease, recovered));
         }
         checker.checkHeldSince(healed);
-        if (settings.stalls) {
+        if (settings.hasStalls) {
             stopDuringStall();
         } else {
             stopApplications();
@@ -148,7 +148,7 @@ final class Simulation {
     }
 
     private void stopApplications() {
-        ending = true;
+        isEnding = true;
         for (SimHost host : hosts) {
             for (SimApp app : host.apps) {
                 app.stop();
@@ -159,8 +159,8 @@ final class Simulation {
     /** No contender comes afterwards, so each process must remove its entries by itself, within a second. */
     private void stopDuringStall() {
         long stalledAt = now;
-        long stall = 4 * settings.longest.toNanos();
-        faults.stall(stall);
+        long stall = 4 * settings.maxLeaseDuration.toNanos();
+        faultInjector.stall(stall);
         runUntil(now + random.below(settings.lease));
         stopApplications();
         runUntil(stalledAt + stall + 1_000_000_000);
@@ -192,13 +192,13 @@ final class Simulation {
         long quarantine = 0;
         for (SimNode node : nodes) {
             if (!node.state.isAdmitted()) {
-                quarantine = (long) (2.5 * settings.longest.toNanos()) + 5_000_000_000L;
+                quarantine = (long) (2.5 * settings.maxLeaseDuration.toNanos()) + 5_000_000_000L;
             }
         }
         if (settings.mistake.isPresent()) {
             // At worst an address counts as one of several, its server is expelled, and the set starts again. A node's
             // clock may have jumped back while a member was in use.
-            quarantine = 8 * settings.longest.toNanos() + (settings.nodeClockJumps ? 30 * settings.lease : 0);
+            quarantine = 8 * settings.maxLeaseDuration.toNanos() + (settings.nodeClockJumps ? 30 * settings.lease : 0);
         }
         // A leader may wait for a listener that hangs, and then stand down for a second.
         long delay = settings.lockDelay().toNanos() + (settings.election.isPresent() ? SimLeader.TIMEOUT * 3 / 2 : 0);
@@ -215,7 +215,7 @@ final class Simulation {
             }
         }
         for (SimNode node : nodes) {
-            if (node.observers() > 0) {
+            if (node.observerCount() > 0) {
                 throw new Violation(I14, "a subscription was left behind");
             }
         }

@@ -10,7 +10,7 @@ import java.util.function.LongFunction;
  *
  * <p>System properties: {@code simulation.schedules} (1,000,000), {@code simulation.first} (1, the first seed),
  * {@code simulation.threads} (2), {@code simulation.external} (false; external nodes, with each mistake in turn),
- * {@code simulation.clusters} (false; two clusters, with each scene in turn), {@code simulation.early} (false; the operator ends quarantines early).
+ * {@code simulation.clusters} (false; two clusters, with each scene in turn), {@code simulation.withEarlyAdmission} (false; the operator ends quarantines early).
  */
 final class SimulationMain {
 
@@ -20,10 +20,10 @@ final class SimulationMain {
         long first = Long.getLong("simulation.first", 1);
         long schedules = Long.getLong("simulation.schedules", 1_000_000);
         LongFunction<Settings> settings = Boolean.getBoolean("simulation.clusters")
-                ? Settings::across
+                ? Settings::acrossClusters
                 : Boolean.getBoolean("simulation.external")
                         ? Settings::external
-                        : Boolean.getBoolean("simulation.early") ? Settings::early : Settings::of;
+                        : Boolean.getBoolean("simulation.early") ? Settings::withEarlyAdmission : Settings::of;
         Campaign campaign = Campaign.run(settings, first, schedules, Integer.getInteger("simulation.threads", 2));
         System.out.println("Run on " + LocalDate.now(ZoneId.systemDefault()) + ", seeds " + first + " to "
                 + (first + schedules - 1) + ":");

@@ -60,7 +60,7 @@ final class TargetedSchedules {
         return BY_RULE.containsKey(rule)
                 || ExternalSchedules.has(rule)
                 || RestartSchedules.has(rule)
-                || TotalLosses.has(rule);
+                || TotalLossSchedules.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */
@@ -68,8 +68,8 @@ final class TargetedSchedules {
         if (ExternalSchedules.has(rule)) {
             return ExternalSchedules.run(rule, clientRules, nodeRules);
         }
-        if (TotalLosses.has(rule)) {
-            return TotalLosses.run(rule, clientRules);
+        if (TotalLossSchedules.has(rule)) {
+            return TotalLossSchedules.run(rule, clientRules);
         }
         if (RestartSchedules.has(rule)) {
             return RestartSchedules.run(rule, clientRules);
@@ -83,7 +83,7 @@ final class TargetedSchedules {
 
     // ------ shorthands; numbers in milliseconds
 
-    private Reply ask(int slot, Request request) {
+    private Reply sendRequest(int slot, Request request) {
         return nodes[slot].apply(request, now);
     }
 
@@ -92,37 +92,37 @@ final class TargetedSchedules {
     }
 
     private long acquire(int slot, String attempt, Request.Witness witness, long hint) {
-        Reply reply = ask(slot, new Request.Acquire("a", attempt, 1, LEASE, 10_000, witness, "", hint));
+        Reply reply = sendRequest(slot, new Request.Acquire("a", attempt, 1, LEASE, 10_000, witness, "", hint));
         return reply instanceof Reply.Granted granted ? granted.number() : -1;
     }
 
     private void renew(int slot, String attempt, long operation, long token) {
-        ask(slot, new Request.Renew("a", attempt, operation, LEASE, 10_000, NOTHING, token));
+        sendRequest(slot, new Request.Renew("a", attempt, operation, LEASE, 10_000, NOTHING, token));
     }
 
     private boolean commit(int slot, String attempt, long token) {
-        return ask(slot, new Request.Commit("a", attempt, 5, LEASE, 10_000, token)) instanceof Reply.Done;
+        return sendRequest(slot, new Request.Commit("a", attempt, 5, LEASE, 10_000, token)) instanceof Reply.Done;
     }
 
     private void release(int slot, String attempt) {
-        ask(slot, new Request.Release("a", attempt, 9, 10_000, Departure.IN_ORDER, "", 0));
+        sendRequest(slot, new Request.Release("a", attempt, 9, 10_000, Departure.IN_ORDER, "", 0));
     }
 
-    private void lose(int slot) {
+    private void loseData(int slot) {
         nodes[slot].wipe();
         nodes[slot].apply(new Request.Status("loss" + ++losses), now);
     }
 
     private void admit(int slot, long floor) {
-        if (ask(slot, new Request.Status("unused")) instanceof Reply.Forgotten loss) {
-            ask(slot, new Request.Admit(loss.run(), loss.nonce(), floor, LEASE, false));
+        if (sendRequest(slot, new Request.Status("unused")) instanceof Reply.Forgotten loss) {
+            sendRequest(slot, new Request.Admit(loss.run(), loss.nonce(), floor, LEASE, false));
         }
     }
 
-    private long largest(int... slots) {
+    private long greatestToken(int... slots) {
         long largest = 0;
         for (int slot : slots) {
-            largest = Math.max(largest, nodes[slot].max());
+            largest = Math.max(largest, nodes[slot].greatestToken());
         }
         return largest;
     }
@@ -134,7 +134,7 @@ final class TargetedSchedules {
     private @Nullable String tokenOfY(int one, int other, long hint) {
         long a = acquire(one, Y, hint);
         long b = acquire(other, Y, hint);
-        return a > 0 && b > 0 && Math.max(a, b) <= 5 ? I4.brokenBy("token " + Math.max(a, b) + " after 5") : null;
+        return a > 0 && b > 0 && Math.max(a, b) <= 5 ? I4.describeViolation("token " + Math.max(a, b) + " after 5") : null;
     }
 
     // ------ the schedules. X gets token 5, then nodes lose their memory. No wall clock helps.
@@ -142,9 +142,9 @@ final class TargetedSchedules {
     private @Nullable String floorCoversACommittedToken() {
         acquire(0, X, 5);
         acquire(1, X, 5);
-        lose(0);
+        loseData(0);
         now += 2 * LEASE;
-        admit(0, rules.tokenFloor(largest(1, 2), 0, 0));
+        admit(0, rules.tokenFloor(greatestToken(1, 2), 0, 0));
         release(1, X);
         return tokenOfY(0, 2, 1);
     }
@@ -152,10 +152,10 @@ final class TargetedSchedules {
     private @Nullable String oneReadMayMissTheToken() {
         acquire(0, X, 5);
         acquire(1, X, 5);
-        lose(0);
+        loseData(0);
         now += 2 * LEASE;
         if (rules.floorReadsNeeded(3) <= 1) { // Node 1 does not answer now.
-            admit(0, rules.tokenFloor(largest(2), 0, 0));
+            admit(0, rules.tokenFloor(greatestToken(2), 0, 0));
         }
         release(1, X);
         return tokenOfY(0, 2, 1);
@@ -163,12 +163,12 @@ final class TargetedSchedules {
 
     private @Nullable String acquisitionCompletesAfterAnEarlyRead() {
         acquire(0, X, 5);
-        lose(0);
-        long early = largest(1, 2);
+        loseData(0);
+        long early = greatestToken(1, 2);
         now += LEASE / 4;
         acquire(1, X, 5);
         now += 2 * LEASE;
-        admit(0, rules.tokenFloor(rules.mayReadFloor(false) ? early : largest(1, 2), 0, 0));
+        admit(0, rules.tokenFloor(rules.mayReadFloor(false) ? early : greatestToken(1, 2), 0, 0));
         release(1, X);
         return tokenOfY(0, 2, 1);
     }
@@ -180,7 +180,7 @@ final class TargetedSchedules {
     private @Nullable String allLostTheirMemory(long wallOfAdmitter, long wallOfContender) {
         for (int slot = 0; slot < 3; slot++) {
             acquire(slot, X, 5);
-            lose(slot);
+            loseData(slot);
         }
         now += 2 * LEASE;
         for (int slot = 0; slot < 3; slot++) {
@@ -194,11 +194,11 @@ final class TargetedSchedules {
         acquire(1, X, 5);
         renew(2, X, 2, 5);
         release(2, X);
-        lose(0);
-        lose(1);
+        loseData(0);
+        loseData(1);
         now += 2 * LEASE;
-        admit(0, rules.tokenFloor(largest(2), 0, 0));
-        admit(1, rules.tokenFloor(largest(0, 2), 0, 0));
+        admit(0, rules.tokenFloor(greatestToken(2), 0, 0));
+        admit(1, rules.tokenFloor(greatestToken(0, 2), 0, 0));
         return tokenOfY(0, 1, 1);
     }
 
@@ -210,7 +210,7 @@ final class TargetedSchedules {
         acquire(2, X, 0);
         boolean x = commit(2, X, 5);
         boolean y = commit(2, Y, 5);
-        return x && y ? I2.brokenBy("token 5 was given twice") : null;
+        return x && y ? I2.describeViolation("token 5 was given twice") : null;
     }
 
     private @Nullable String commitWithoutTheLock() {
@@ -219,7 +219,7 @@ final class TargetedSchedules {
         release(2, Y); // This request overtook the commit.
         boolean y = commit(2, Y, 5);
         boolean z = acquire(0, Z, 7) == 7 && acquire(2, Z, 7) == 7;
-        return y && z ? I1.brokenBy("two holders: y and z") : null;
+        return y && z ? I1.describeViolation("two holders: y and z") : null;
     }
 
     private @Nullable String lateRenewal() {
@@ -231,7 +231,7 @@ final class TargetedSchedules {
         renew(0, X, 9, 5);
         renew(0, X, 2, 5);
         return acquire(0, Y, new Request.Witness(X, 2, LEASE + LEASE / 2), 6) > 0
-                ? I7.brokenBy("a live record was taken over")
+                ? I7.describeViolation("a live record was taken over")
                 : null;
     }
 
@@ -243,7 +243,7 @@ final class TargetedSchedules {
         renew(0, X, 30, 5);
         renew(0, X, 31, 5);
         return acquire(0, Y, new Request.Witness(X, seen, 1_000_000_000), 6) > 0
-                ? I7.brokenBy("a live record was taken over")
+                ? I7.describeViolation("a live record was taken over")
                 : null;
     }
 
@@ -251,12 +251,12 @@ final class TargetedSchedules {
     private @Nullable String lateOrderlyRelease() {
         Request inOrder = new Request.Release("a", X, 9, 10_000, Departure.IN_ORDER, "", 0, 5);
         acquire(0, X, 5);
-        ask(0, inOrder);
+        sendRequest(0, inOrder);
         acquire(0, Y, 6);
-        ask(0, new Request.Release("a", Y, 9, 10_000, Departure.VANISHED, "", 0, 6));
+        sendRequest(0, new Request.Release("a", Y, 9, 10_000, Departure.VANISHED, "", 0, 6));
         renew(0, X, 2, 5);
-        ask(0, inOrder);
-        return nodes[0].entry("a", now).dirty() ? null : Invariant.I12.brokenBy("lockDelay was skipped");
+        sendRequest(0, inOrder);
+        return nodes[0].entry("a", now).dirty() ? null : Invariant.I12.describeViolation("lockDelay was skipped");
     }
 
     /** The renewal of another lock lifts the largest number above the one that a client remembers. */
@@ -265,21 +265,21 @@ final class TargetedSchedules {
         acquire(0, X, 5);
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
-        ask(0, new Request.Status("loss"));
+        sendRequest(0, new Request.Status("loss"));
         nodes[0].applyAlsoInQuarantine(new Request.Renew("b", Z, 2, LEASE, 10_000, NOTHING, 7), now);
-        ask(0, new Request.Readmit("first", 5));
-        return acquire(0, Y, 8) > 0 ? I7.brokenBy("a live lease was forgotten") : null;
+        sendRequest(0, new Request.Readmit("first", 5));
+        return acquire(0, Y, 8) > 0 ? I7.describeViolation("a live lease was forgotten") : null;
     }
 
     private @Nullable String rolledBack() {
         NodeState snapshot = nodes[0].snapshot();
         acquire(0, X, 5);
-        var remembered = new SafetyRules.RememberedGeneration("first", nodes[0].max());
+        var remembered = new SafetyRules.RememberedGeneration("first", nodes[0].greatestToken());
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
-        if (ask(0, new Request.Status("n")) instanceof Reply.Forgotten loss && rules.mayReadmit(remembered, loss)) {
-            ask(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
+        if (sendRequest(0, new Request.Status("n")) instanceof Reply.Forgotten loss && rules.mayReadmit(remembered, loss)) {
+            sendRequest(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
         }
-        return acquire(0, Y, 6) > 0 ? I7.brokenBy("a live lease was forgotten") : null;
+        return acquire(0, Y, 6) > 0 ? I7.describeViolation("a live lease was forgotten") : null;
     }
 }

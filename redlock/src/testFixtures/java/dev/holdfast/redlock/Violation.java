@@ -5,23 +5,23 @@ final class Violation extends RuntimeException {
 
     private static final long serialVersionUID = 1;
 
-    private final String brief;
+    private final String shortMessage;
 
     Violation(String what) {
         this(what, what);
     }
 
     Violation(Invariant broken, String what) {
-        this(broken + ": " + what, broken.brokenBy(what));
+        this(broken + ": " + what, broken.describeViolation(what));
     }
 
-    private Violation(String message, String brief) {
+    private Violation(String message, String shortMessage) {
         super(message, null, false, false);
-        this.brief = brief;
+        this.shortMessage = shortMessage;
     }
 
     /** The message without the invariant's meaning. */
-    String brief() {
-        return brief;
+    String shortMessage() {
+        return shortMessage;
     }
 }

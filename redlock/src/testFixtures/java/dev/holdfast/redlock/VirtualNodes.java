@@ -23,11 +23,11 @@ public final class VirtualNodes {
     static final Duration ROUND_TRIP = Duration.ofMillis(1);
 
     /** In nanoseconds. Without a fixed latency, a message takes from half this time to all of it. */
-    private static final long ONE_WAY = 700_000;
+    private static final long MAX_ONE_WAY_NANOS = 700_000;
 
-    private static final int MOST_SKEW_MICROS = 100_000;
+    private static final int MAX_SKEW_MICROS = 100_000;
 
-    private static final long LATEST_ENTRY = Duration.ofSeconds(3).toNanos();
+    private static final long MAX_ROSTER_REQUEST_DELAY_NANOS = Duration.ofSeconds(3).toNanos();
 
     public final Random random;
 
@@ -38,7 +38,7 @@ public final class VirtualNodes {
     private boolean delaysRequests;
     private long responseDelay;
     private long now;
-    private double rosterFaults;
+    private double rosterFaultRate;
 
     /** The latency of each message is random, and the wall clock of each process is a little off. */
     public VirtualNodes(long seed) {
@@ -60,7 +60,7 @@ public final class VirtualNodes {
 
     /** By how many microseconds the wall clock of a new process is ahead. */
     long nextSkew() {
-        return hasFixedLatency ? 0 : random.nextInt(MOST_SKEW_MICROS);
+        return hasFixedLatency ? 0 : random.nextInt(MAX_SKEW_MICROS);
     }
 
     /** In nanoseconds. */
@@ -68,11 +68,11 @@ public final class VirtualNodes {
         return now;
     }
 
-    public void after(long nanos, Runnable event) {
+    public void schedule(long nanos, Runnable event) {
         events.add(now + Math.min(nanos, Long.MAX_VALUE / 2), event);
     }
 
-    public void pass(Duration duration) {
+    public void advance(Duration duration) {
         long until = now + duration.toNanos();
         while (!events.isEmpty() && events.firstTime() <= until) {
             now = events.firstTime();
@@ -82,27 +82,27 @@ public final class VirtualNodes {
     }
 
     /** A client that has started, in a process of its own. */
-    Redlock client(String name, Duration longestLease) {
-        return client(name, longestLease, new VirtualProcess(this));
+    Redlock client(String name, Duration maxLeaseDuration) {
+        return client(name, maxLeaseDuration, new VirtualProcess(this));
     }
 
     /** A client that has started. */
-    public Redlock client(String name, Duration longestLease, VirtualProcess process) {
-        return engine(name, longestLease, process, SafetyRules.DEFAULT).start();
+    public Redlock client(String name, Duration maxLeaseDuration, VirtualProcess process) {
+        return engine(name, maxLeaseDuration, process, SafetyRules.DEFAULT).start();
     }
 
     /** A client that has started, and reports to the observer. */
-    public Redlock client(String name, Duration longestLease, VirtualProcess process, RedlockObserver observer) {
-        return new Redlock(links(process), name, longestLease, process, observer).start();
+    public Redlock client(String name, Duration maxLeaseDuration, VirtualProcess process, RedlockObserver observer) {
+        return new Redlock(links(process), name, maxLeaseDuration, process, observer).start();
     }
 
     /** Starts an operator that ends each quarantine after this bound, also by the clock. */
-    public Redlock operator(Duration longestLease, Duration bound) {
-        return operator(longestLease, bound, new VirtualProcess(this), SafetyRules.DEFAULT);
+    public Redlock operator(Duration maxLeaseDuration, Duration bound) {
+        return operator(maxLeaseDuration, bound, new VirtualProcess(this), SafetyRules.DEFAULT);
     }
 
-    Redlock operator(Duration longestLease, Duration bound, VirtualProcess process, SafetyRules rules) {
-        return engine("operator", longestLease, process, rules)
+    Redlock operator(Duration maxLeaseDuration, Duration bound, VirtualProcess process, SafetyRules rules) {
+        return engine("operator", maxLeaseDuration, process, rules)
                 .admitEarly(new EarlyAdmission() {
                     @Override
                     public CompletionStage<Bound> readBound() {
@@ -117,14 +117,14 @@ public final class VirtualNodes {
                 .start();
     }
 
-    Redlock engine(String name, Duration longestLease, VirtualProcess process, SafetyRules rules) {
+    Redlock engine(String name, Duration maxLeaseDuration, VirtualProcess process, SafetyRules rules) {
         return new Redlock(
-                links(process), name, longestLease, process, RedlockObserver.NONE, rules, Membership.SINGLE_CLUSTER);
+                links(process), name, maxLeaseDuration, process, RedlockObserver.NONE, rules, Membership.SINGLE_CLUSTER);
     }
 
     private List<LockNode> links(VirtualProcess process) {
         return servers.stream()
-                .<LockNode>map(server -> new Link(server, process))
+                .<LockNode>map(server -> new NodeLink(server, process))
                 .toList();
     }
 
@@ -148,12 +148,12 @@ public final class VirtualNodes {
     }
 
     /** This share of the requests on rosters is late or lost, each node by itself, and as many notifications are lost. */
-    public void mistreatRosters(double share) {
-        rosterFaults = share;
+    public void setRosterFaultRate(double share) {
+        rosterFaultRate = share;
     }
 
-    /** A full node only renews, releases and shows what it has, as the function {@code full} does. */
-    public void full(int node, boolean isFull) {
+    /** A full node only renews, releases and shows what it has, as the function {@code setFull} does. */
+    public void setFull(int node, boolean isFull) {
         servers.get(node).isFull = isFull;
     }
 
@@ -163,15 +163,15 @@ public final class VirtualNodes {
         server.state.wipe();
         server.state.restart("at " + now);
         server.downUntil = now + down.toNanos();
-        after(down.toNanos(), () -> server.onConnection.forEach(Runnable::run));
+        schedule(down.toNanos(), () -> server.onConnection.forEach(Runnable::run));
     }
 
     /** Bars the slots of one lock on all nodes, by the steps of {@code LockBar}. A new object only waits again. */
-    public final class Bar {
+    public final class Pauser {
         private final List<String> slots;
         private final Map<String, Long> displacedAt = new HashMap<>();
 
-        public Bar(String lock) {
+        public Pauser(String lock) {
             this.slots = IntStream.range(0, Long.SIZE)
                     .mapToObj(slot -> slot == 0 ? lock : lock + '#' + slot)
                     .toList();
@@ -194,7 +194,7 @@ public final class VirtualNodes {
                                 ? entry.owner()
                                 : step;
                     }
-                    server.state.bar(slot, step, millis);
+                    server.state.runPauseStep(slot, step, millis);
                     entry = server.state.entry(slot, millis);
                     isBarred &= entry.attempt().equals(LockRecord.KEPT)
                             && entry.owner().equals("-");
@@ -204,7 +204,7 @@ public final class VirtualNodes {
         }
 
         public void lift() {
-            servers.forEach(server -> slots.forEach(slot -> server.state.bar(slot, "lift", now / 1_000_000)));
+            servers.forEach(server -> slots.forEach(slot -> server.state.runPauseStep(slot, "lift", now / 1_000_000)));
         }
     }
 
@@ -223,17 +223,17 @@ public final class VirtualNodes {
         return servers.getFirst().waitersCounted;
     }
 
-    private boolean isMistreated() {
-        return rosterFaults > 0 && random.nextDouble() < rosterFaults;
+    private boolean drawRosterFault() {
+        return rosterFaultRate > 0 && random.nextDouble() < rosterFaultRate;
     }
 
-    private record Subscriber(Link link, Runnable missed, Consumer<Reply.Observed> observer) {}
+    private record Subscriber(NodeLink link, Runnable missed, Consumer<Reply.Observed> observer) {}
 
-    private record Unsent(Request request, Consumer<Reply> reply) {}
+    private record QueuedRequest(Request request, Consumer<Reply> reply) {}
 
     /** One node, which all processes share. */
     final class Server {
-        private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);
+        private final NodeState state = new NodeState(NodeRules.DEFAULT, "1", this::publish);
         private final Map<String, List<Subscriber>> subscribers = new HashMap<>();
         private final List<Runnable> onConnection = new ArrayList<>();
         private Consumer<List<Request>> onCall = _ -> {};
@@ -301,7 +301,7 @@ public final class VirtualNodes {
 
         private void publish(String lock, Reply.Observed change) {
             for (Subscriber subscriber : subscribers.getOrDefault(lock, List.of())) {
-                if (subscriber.link.process.isConnected() && !(lock.endsWith("#pods") && isMistreated())) {
+                if (subscriber.link.process.isConnected() && !(lock.endsWith("#pods") && drawRosterFault())) {
                     notifications++;
                     subscriber.link.toClient(() -> subscriber.observer.accept(change));
                 }
@@ -310,15 +310,15 @@ public final class VirtualNodes {
     }
 
     /** One process's connection to a node. It keeps the order of messages in each direction. */
-    private final class Link implements LockNode {
+    private final class NodeLink implements LockNode {
         private final Server server;
         private final VirtualProcess process;
         private final List<Subscriber> subscribed = new ArrayList<>();
-        private final List<Unsent> unsent = new ArrayList<>();
+        private final List<QueuedRequest> queuedRequests = new ArrayList<>();
         private long lastToServer;
         private long lastToClient;
 
-        Link(Server server, VirtualProcess process) {
+        NodeLink(Server server, VirtualProcess process) {
             this.server = server;
             this.process = process;
             process.onConnection(() -> {
@@ -329,7 +329,7 @@ public final class VirtualNodes {
         }
 
         private long arrival(long last) {
-            long latency = hasFixedLatency ? ROUND_TRIP.toNanos() / 2 : random.nextLong(ONE_WAY / 2, ONE_WAY);
+            long latency = hasFixedLatency ? ROUND_TRIP.toNanos() / 2 : random.nextLong(MAX_ONE_WAY_NANOS / 2, MAX_ONE_WAY_NANOS);
             return Math.max(last, now + latency);
         }
 
@@ -341,7 +341,7 @@ public final class VirtualNodes {
         @Override
         public void send(Request request, Consumer<Reply> reply) {
             if (hasFixedLatency) {
-                unsent.add(new Unsent(request, reply));
+                queuedRequests.add(new QueuedRequest(request, reply));
             } else {
                 transmit(request, reply);
             }
@@ -349,10 +349,10 @@ public final class VirtualNodes {
 
         @Override
         public void flush() {
-            if (!unsent.isEmpty()) {
-                List<Unsent> call = List.copyOf(unsent);
-                unsent.clear();
-                server.onCall.accept(call.stream().map(Unsent::request).toList());
+            if (!queuedRequests.isEmpty()) {
+                List<QueuedRequest> call = List.copyOf(queuedRequests);
+                queuedRequests.clear();
+                server.onCall.accept(call.stream().map(QueuedRequest::request).toList());
                 call.forEach(each -> transmit(each.request, each.reply));
             }
         }
@@ -364,7 +364,7 @@ public final class VirtualNodes {
                     || !process.isConnected()
                     || (request instanceof Request.Enlist && !process.reachesRosters())) {
                 timeOut(request, reply);
-            } else if (request instanceof Request.Enlist && isMistreated()) {
+            } else if (request instanceof Request.Enlist && drawRosterFault()) {
                 mistreat(request, reply);
             } else {
                 lastToServer = arrival(lastToServer);
@@ -387,7 +387,7 @@ public final class VirtualNodes {
             switch (random.nextInt(3)) {
                 case 0 -> timeOut(request, reply);
                 case 1 -> { // It may overwrite a later entry.
-                    after(random.nextLong(LATEST_ENTRY), () -> server.apply(request));
+                    schedule(random.nextLong(MAX_ROSTER_REQUEST_DELAY_NANOS), () -> server.apply(request));
                     timeOut(request, reply);
                 }
                 default -> {
@@ -404,7 +404,7 @@ public final class VirtualNodes {
             all.add(subscriber);
             subscribed.add(subscriber);
             if (process.isConnected()) {
-                process.after(hasFixedLatency ? ROUND_TRIP.toNanos() : 2 * ONE_WAY, missed);
+                process.after(hasFixedLatency ? ROUND_TRIP.toNanos() : 2 * MAX_ONE_WAY_NANOS, missed);
             }
             return () -> {
                 all.remove(subscriber);

@@ -11,9 +11,9 @@ import java.util.random.RandomGenerator;
  */
 public final class VirtualProcess implements Environment {
 
-    private static final long EPOCH = 1_790_000_000_000_000L;
+    private static final long EPOCH_MICROS = 1_790_000_000_000_000L;
 
-    private final VirtualNodes world;
+    private final VirtualNodes virtualNodes;
     private long skew;
     private final List<Runnable> backlog = new ArrayList<>();
     private final List<Runnable> onConnection = new ArrayList<>();
@@ -22,9 +22,9 @@ public final class VirtualProcess implements Environment {
     private boolean isCutOff;
     private boolean reachesRosters = true;
 
-    public VirtualProcess(VirtualNodes world) {
-        this.world = world;
-        this.skew = world.nextSkew();
+    public VirtualProcess(VirtualNodes virtualNodes) {
+        this.virtualNodes = virtualNodes;
+        this.skew = virtualNodes.nextSkew();
     }
 
     void advanceWallClock(Duration by) {
@@ -40,17 +40,17 @@ public final class VirtualProcess implements Environment {
         return isAlive;
     }
 
-    public void freeze(boolean now) {
-        isFrozen = now;
-        if (!now) {
+    public void setFrozen(boolean frozen) {
+        isFrozen = frozen;
+        if (!frozen) {
             List<Runnable> due = List.copyOf(backlog);
             backlog.clear();
             due.forEach(this::run);
         }
     }
 
-    public void cutOff(boolean now) {
-        isCutOff = now;
+    public void setCutOff(boolean disconnected) {
+        isCutOff = disconnected;
         List.copyOf(onConnection).forEach(this::run);
     }
 
@@ -89,7 +89,7 @@ public final class VirtualProcess implements Environment {
     @Override
     public Timer after(long nanos, Runnable task) {
         boolean[] isCancelled = {false};
-        world.after(
+        virtualNodes.schedule(
                 nanos,
                 () -> run(() -> {
                     if (!isCancelled[0]) {
@@ -101,7 +101,7 @@ public final class VirtualProcess implements Environment {
 
     @Override
     public Tick now() {
-        return Tick.of(world.now());
+        return Tick.of(virtualNodes.now());
     }
 
     @Override
@@ -111,12 +111,12 @@ public final class VirtualProcess implements Environment {
 
     @Override
     public long wallMicros() {
-        return EPOCH + skew + world.now() / 1000;
+        return EPOCH_MICROS + skew + virtualNodes.now() / 1000;
     }
 
     @Override
     public RandomGenerator random() {
-        return world.random;
+        return virtualNodes.random;
     }
 
     @Override

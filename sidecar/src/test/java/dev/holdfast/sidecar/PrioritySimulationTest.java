@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.sidecar.PrioritySimulation.Rule;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** {@code -Dsimulation.schedules=…} sets the number of schedules. */
 class PrioritySimulationTest {
 
-    private static final int SCHEDULES = Integer.getInteger("simulation.schedules", Extent.of(30, 3_000));
+    private static final int SCHEDULES = Integer.getInteger("simulation.schedules", SampleSize.of(30, 3_000));
 
     @ParameterizedTest
     @ValueSource(ints = {1, 3})

@@ -70,12 +70,12 @@ class ServedLeaderTest {
         ServedLeader leader =
                 new ServedLeader(election, new Priority(election, policy, process, () -> {}), config, policy, () -> {});
         leader.start();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         return leader;
     }
 
     private Standing standing() {
-        nodes.pass(Duration.ofMillis(1));
+        nodes.advance(Duration.ofMillis(1));
         return election.standing();
     }
 
@@ -131,14 +131,14 @@ class ServedLeaderTest {
                 new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
         standby.stand(Standing.WORKS, true);
         standby.start();
-        driver.lag(Duration.ofSeconds(4));
-        nodes.pass(Duration.ofSeconds(3));
+        driver.setInputDelay(Duration.ofSeconds(4));
+        nodes.advance(Duration.ofSeconds(3));
 
         if (asks) {
             priority.onWorkers(workers(Status.PRESENT, false));
         }
-        driver.lag(Duration.ZERO);
-        nodes.pass(LEASE);
+        driver.setInputDelay(Duration.ZERO);
+        nodes.advance(LEASE);
 
         assertThat(election.term().isPresent()).isEqualTo(asks);
         assertThat(standby.term().isPresent()).isEqualTo(!asks);
@@ -224,7 +224,7 @@ class ServedLeaderTest {
         term.promise();
 
         leader.handOver(new ResignRequest(term.fencingToken(), isPause ? PodContract.SUSPENDING_SUCCESSOR : "pod-b"));
-        nodes.pass(Duration.ofSeconds(4));
+        nodes.advance(Duration.ofSeconds(4));
 
         Duration before = term.promisedFor();
         assertThat(term.prolong().compareTo(before)).isEqualTo(isPause ? 0 : 1);

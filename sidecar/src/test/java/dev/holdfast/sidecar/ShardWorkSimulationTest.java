@@ -5,7 +5,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.sidecar.ShardWorkSimulation.Arrival;
 import java.time.Duration;
 import java.util.HashSet;
@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Shards whose rounds are long or fail. {@code -Dshards.schedules=…} sets the number of schedules of each case. */
 class ShardWorkSimulationTest {
 
-    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(2, 4, 50));
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", SampleSize.of(2, 4, 50));
     private static final String BROKEN = "pod-0";
 
     /** Runs each schedule from a state in which the pods have four shards each. */
@@ -29,7 +29,7 @@ class ShardWorkSimulationTest {
             ShardWorkSimulation run = new ShardWorkSimulation(seed, 4 * pods);
             run.start(pods);
             run.timeUntil(run::isBalanced);
-            run.nodes.pass(ofMinutes(1));
+            run.nodes.advance(ofMinutes(1));
             run.passUpTo(ofSeconds(5));
             run.arrivals.clear();
             try {
@@ -42,12 +42,12 @@ class ShardWorkSimulationTest {
 
     private static void beginRoundsOf(Duration length, ShardWorkSimulation run) {
         run.round = length;
-        run.nodes.pass(ofSeconds(2));
+        run.nodes.advance(ofSeconds(2));
     }
 
     private static void failEverywhere(Duration length, ShardWorkSimulation run) {
         run.fails = (_, _) -> true;
-        run.nodes.pass(length);
+        run.nodes.advance(length);
         run.fails = (_, _) -> false;
     }
 
@@ -91,7 +91,7 @@ class ShardWorkSimulationTest {
             run.round = ofMillis(roundMillis);
             failEverywhere(ofSeconds(outageSeconds), run);
 
-            run.nodes.pass(ofSeconds(limitSeconds));
+            run.nodes.advance(ofSeconds(limitSeconds));
 
             assertThat(run.isBalanced()).isTrue();
             assertThat(run.overlaps).isEmpty();
@@ -104,7 +104,7 @@ class ShardWorkSimulationTest {
             failEverywhere(ofSeconds(10), run);
             run.start(1);
 
-            run.nodes.pass(ofSeconds(18));
+            run.nodes.advance(ofSeconds(18));
 
             assertThat(run.isBalanced()).isTrue();
         });
@@ -114,10 +114,10 @@ class ShardWorkSimulationTest {
     private static List<Integer> escapeFromHungRounds(ShardWorkSimulation run) {
         Set<Integer> hung = new HashSet<>();
         run.hangs = (pod, shard) -> pod.equals(BROKEN) && hung.add(shard);
-        run.nodes.pass(ofSeconds(2));
+        run.nodes.advance(ofSeconds(2));
         run.hangs = (_, _) -> false;
         run.start(2);
-        run.nodes.pass(ofMinutes(1));
+        run.nodes.advance(ofMinutes(1));
         List<Integer> escaped =
                 run.arrivals.stream().map(Arrival::shard).filter(hung::contains).toList();
         assertThat(escaped).hasSize(2);
@@ -131,7 +131,7 @@ class ShardWorkSimulationTest {
             List<Integer> escaped = escapeFromHungRounds(run);
 
             List.copyOf(run.clients.subList(2, 4)).forEach(run::kill);
-            run.nodes.pass(ofSeconds(15));
+            run.nodes.advance(ofSeconds(15));
 
             assertThat(run.arrivals).extracting(Arrival::pod).doesNotContain(BROKEN);
             assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
@@ -143,10 +143,10 @@ class ShardWorkSimulationTest {
         inEachSchedule(2, run -> {
             List<Integer> escaped = escapeFromHungRounds(run);
             List.copyOf(run.clients.subList(1, 4)).forEach(run::kill);
-            run.nodes.pass(ofSeconds(30));
+            run.nodes.advance(ofSeconds(30));
 
             run.start(1);
-            run.nodes.pass(ofSeconds(20));
+            run.nodes.advance(ofSeconds(20));
 
             assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
         });
@@ -158,12 +158,12 @@ class ShardWorkSimulationTest {
         inEachSchedule(pods, run -> {
             Set<String> hasFailed = new HashSet<>(Set.of(BROKEN));
             run.fails = (pod, _) -> hasFailed.add(pod);
-            run.nodes.pass(ofSeconds(10));
+            run.nodes.advance(ofSeconds(10));
             run.fails = (pod, _) -> pod.equals(BROKEN);
-            run.nodes.pass(ofSeconds(5));
+            run.nodes.advance(ofSeconds(5));
             run.arrivals.clear();
 
-            run.nodes.pass(ofSeconds(50));
+            run.nodes.advance(ofSeconds(50));
 
             assertThat(run.arrivals).isEmpty();
             assertThat(run.clients.getFirst().owned()).isZero();
@@ -176,10 +176,10 @@ class ShardWorkSimulationTest {
         inEachSchedule(2, run -> {
             failEverywhere(ofSeconds(10), run);
             run.fails = (pod, _) -> pod.equals(BROKEN);
-            run.nodes.pass(ofSeconds(65));
+            run.nodes.advance(ofSeconds(65));
             run.arrivals.clear();
 
-            run.nodes.pass(ofMinutes(2));
+            run.nodes.advance(ofMinutes(2));
 
             assertThat(run.arrivals)
                     .filteredOn(arrival -> arrival.pod().equals(BROKEN))
@@ -193,10 +193,10 @@ class ShardWorkSimulationTest {
             int poisoned = run.nodes.random.nextInt(8);
             run.fails = (_, shard) -> shard == poisoned;
             // The first failures can make the plan exchange one shard between the pods.
-            run.nodes.pass(ofSeconds(10));
+            run.nodes.advance(ofSeconds(10));
             run.arrivals.clear();
 
-            run.nodes.pass(ofMinutes(3));
+            run.nodes.advance(ofMinutes(3));
 
             List<Integer> moved = run.arrivals.stream().map(Arrival::shard).toList();
             assertThat(moved).isNotEmpty().containsOnly(poisoned);

@@ -29,11 +29,11 @@ class UnreachableWatchTest {
     void holderHandsOverOnlyAfterTheOperatorsMark() {
         SimulatedPod holder = start("first", Sidecar.CURRENT, Application.WORKER);
         SimulatedPod standby = start("second", Sidecar.CURRENT, Application.WORKER);
-        nodes.pass(LONG);
+        nodes.advance(LONG);
         assertThat(holder.works()).isTrue();
 
         mark(holder, LONG);
-        nodes.pass(Duration.ofSeconds(3));
+        nodes.advance(Duration.ofSeconds(3));
 
         assertThat(holder.works()).isFalse();
         assertThat(standby.works()).isTrue();
@@ -58,7 +58,7 @@ class UnreachableWatchTest {
         if (isOtherMarked) {
             mark(standby, LONG);
         }
-        nodes.pass(LONG.dividedBy(2));
+        nodes.advance(LONG.dividedBy(2));
 
         assertThat(standby.holds()).as(why).isEqualTo(moves);
         assertThat(holder.election
@@ -77,11 +77,11 @@ class UnreachableWatchTest {
         if (responds) {
             response.complete(true);
         }
-        nodes.pass(LONG);
+        nodes.advance(LONG);
         SimulatedPod late = start("third", Sidecar.CURRENT, Application.WORKER);
 
         holder.election.stop();
-        nodes.pass(Duration.ofSeconds(12));
+        nodes.advance(Duration.ofSeconds(12));
 
         assertThat(early.works()).isEqualTo(goesFirst);
         assertThat(late.works()).isEqualTo(!goesFirst);
@@ -91,7 +91,7 @@ class UnreachableWatchTest {
     void lonePodKeepsItsLockUntilAnotherPodComes() {
         SimulatedPod holder = start("first", Sidecar.CURRENT, Application.WORKER);
         mark(holder, Duration.ofSeconds(5));
-        nodes.pass(LONG);
+        nodes.advance(LONG);
         assertThat(holder.works()).isTrue();
 
         assertThat(start("second", Sidecar.CURRENT, Application.WORKER).works()).isTrue();
@@ -102,7 +102,7 @@ class UnreachableWatchTest {
         new UnreachableWatch(pod.engine.unreachableMarksRoster(), () -> response, pod.process, Map.of(LOCK.name(), pod.priority))
                 .start();
         pod.run(application);
-        nodes.pass(Duration.ofSeconds(15));
+        nodes.advance(Duration.ofSeconds(15));
         return pod;
     }
 

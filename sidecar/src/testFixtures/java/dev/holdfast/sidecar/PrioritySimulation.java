@@ -192,7 +192,7 @@ final class PrioritySimulation {
 
     private void pass(Duration time) {
         for (long step = 0; step < time.dividedBy(STEP); step++) {
-            nodes.pass(STEP);
+            nodes.advance(STEP);
             require(pods.stream().filter(SimulatedPod::works).count() <= lock.holders(), Rule.EXCLUSION);
         }
     }

@@ -104,10 +104,10 @@ final class ShardWorkSimulation {
     void resize(int shards) {
         configure(config(config.shards(), shards, false, config.handOverTimeout()));
         configure(config(config.shards(), shards, true, config.handOverTimeout()));
-        VirtualNodes.Bar bar = nodes.new Bar(LOCK.name());
-        timeUntil(() -> bar.advance(false));
+        VirtualNodes.Pauser pauser = nodes.new Pauser(LOCK.name());
+        timeUntil(() -> pauser.advance(false));
         configure(config(shards, 0, false, config.handOverTimeout()));
-        bar.lift();
+        pauser.lift();
     }
 
     private void configure(LockConfig next) {
@@ -119,7 +119,7 @@ final class ShardWorkSimulation {
     }
 
     void passUpTo(Duration limit) {
-        nodes.pass(Duration.ofNanos(nodes.random.nextLong(limit.toNanos())));
+        nodes.advance(Duration.ofNanos(nodes.random.nextLong(limit.toNanos())));
     }
 
     /** Lets time pass until the condition holds, for ten minutes at most, and returns how long that took. */
@@ -129,7 +129,7 @@ final class ShardWorkSimulation {
             if (nodes.now() - start > Duration.ofMinutes(10).toNanos()) {
                 throw new AssertionError("the condition has not held for ten minutes");
             }
-            nodes.pass(STEP);
+            nodes.advance(STEP);
         }
         return Duration.ofNanos(nodes.now() - start);
     }

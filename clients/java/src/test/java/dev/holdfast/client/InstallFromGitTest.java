@@ -129,7 +129,7 @@ class InstallFromGitTest {
 
     @Test
     void redlockWorksOnTheModulePath() throws Exception {
-        try (RedisProcess server = RedisProcess.any()) {
+        try (RedisProcess server = RedisProcess.startAny()) {
             runModular("redlock", """
                     var nodes = dev.holdfast.redlock.redis.NodeSet.of("parcels", "ADDRESS");
                     dev.holdfast.redlock.redis.NodeSetAdmin.create(nodes);

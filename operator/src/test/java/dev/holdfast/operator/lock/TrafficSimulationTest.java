@@ -8,7 +8,7 @@ import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.FaultSchedule.Target;
 import dev.holdfast.operator.lock.TrafficInvariants.Invariant;
 import dev.holdfast.operator.lock.TrafficSimulation.Result;
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -25,7 +25,7 @@ class TrafficSimulationTest {
     void invariantsHoldInEverySchedule() {
         Long seed = Long.getLong("simulation.seed");
         LongStream seeds = seed == null
-                ? LongStream.range(0, Long.getLong("simulation.schedules", Extent.of(30, 100, 3000)))
+                ? LongStream.range(0, Long.getLong("simulation.schedules", SampleSize.of(30, 100, 3000)))
                 : LongStream.of(seed);
 
         seeds.forEach(it -> passes(FaultSchedule.of(it)));

@@ -48,7 +48,7 @@ class ActiveTermTest {
                         nodes.client(pod, LONGEST_LEASE, process), LOCK, process, ElectionFault.NONE)
                 .election;
         election.start();
-        nodes.pass(ofSeconds(1));
+        nodes.advance(ofSeconds(1));
         return election;
     }
 
@@ -66,7 +66,7 @@ class ActiveTermTest {
         do {
             assertThat(standby.term()).isEmpty();
             assertThat(Duration.ofNanos(nodes.now() - began)).isLessThan(ofSeconds(60));
-            nodes.pass(STEP);
+            nodes.advance(STEP);
         } while (of.prolong().isPositive());
         return Duration.ofNanos(nodes.now() - began);
     }
@@ -74,7 +74,7 @@ class ActiveTermTest {
     private Duration untilStandbyLeads() {
         long began = nodes.now();
         for (int i = 0; i < 600 && standby.term().isEmpty(); i++) {
-            nodes.pass(STEP);
+            nodes.advance(STEP);
         }
         return Duration.ofNanos(nodes.now() - began);
     }
@@ -104,7 +104,7 @@ class ActiveTermTest {
     void resignationEndsAProlongedHandOverAtOnce() {
         beginHandOver();
         for (int second = 0; second < 15; second++) {
-            nodes.pass(ofSeconds(1));
+            nodes.advance(ofSeconds(1));
             assertThat(term.prolong()).isGreaterThan(ofSeconds(5));
         }
         assertThat(term.isHandingOver()).isTrue();
@@ -127,7 +127,7 @@ class ActiveTermTest {
         leader.change(new Lock("payments", lease, ZERO, maxHold, true));
         standby.suspend(true);
         term.handOver(false);
-        nodes.pass(ofSeconds(1));
+        nodes.advance(ofSeconds(1));
         standby.suspend(false);
         ActiveTerm kept = leader.term().orElseThrow();
         kept.assign("w1");
@@ -148,7 +148,7 @@ class ActiveTermTest {
     @Test
     void handOverStopsWaitingForASilentWorkerThatHasEnded() {
         ActiveTerm kept = keptTerm(ofSeconds(60), Optional.empty());
-        nodes.pass(ofMillis(15_200));
+        nodes.advance(ofMillis(15_200));
 
         kept.stopKeeping();
 
@@ -160,7 +160,7 @@ class ActiveTermTest {
     void handOverKeepsItsLimitWithASilentWorker(Consumer<Election> limit) {
         keptTerm(ofSeconds(60), Optional.empty());
         limit.accept(leader);
-        nodes.pass(Term.LONGEST_PROMISE.plus(STEP));
+        nodes.advance(Term.LONGEST_PROMISE.plus(STEP));
 
         assertThat(leader.term()).isEmpty();
     }
@@ -168,7 +168,7 @@ class ActiveTermTest {
     @Test
     void maxHoldEndsTheWaitForASilentWorker() {
         keptTerm(ofSeconds(60), Optional.of(ofSeconds(16)));
-        nodes.pass(ofMillis(15_500));
+        nodes.advance(ofMillis(15_500));
 
         assertThat(leader.term()).isEmpty();
     }
@@ -178,9 +178,9 @@ class ActiveTermTest {
         leader.resign(term.fencingToken(), Optional.of(ofSeconds(60)));
 
         for (int seconds : List.of(1, 57, 2)) {
-            nodes.pass(ofSeconds(seconds));
+            nodes.advance(ofSeconds(seconds));
             var isWaiting = standby.isBetterWaiting(Standing.FAILING);
-            nodes.pass(STEP);
+            nodes.advance(STEP);
             assertThat(isWaiting).isCompletedWithValue(seconds == 2);
         }
     }
@@ -246,11 +246,11 @@ class ActiveTermTest {
     @Test
     void validityThatHasEndedIsNotProlonged() {
         beginHandOver();
-        nodes.pass(STEP);
+        nodes.advance(STEP);
         var lease = leader.lease().orElseThrow();
         // Keeps the lease, as a release does that waits for its listeners.
         leader.addListener(_ -> new CompletableFuture<>());
-        nodes.pass(term.promisedFor().plus(STEP));
+        nodes.advance(term.promisedFor().plus(STEP));
 
         lease.prolong(LEASE);
 
@@ -267,7 +267,7 @@ class ActiveTermTest {
 
         leader.stand(Standing.WORKS);
         standby.term().orElseThrow().handOver(false);
-        nodes.pass(ofSeconds(1));
+        nodes.advance(ofSeconds(1));
         assertThat(leader.term()).isPresent();
     }
 
@@ -275,11 +275,11 @@ class ActiveTermTest {
     void callsDoNotAffectALaterTerm() {
         standby.stop();
         term.handOver(false);
-        nodes.pass(ofSeconds(1));
+        nodes.advance(ofSeconds(1));
         ActiveTerm next = leader.term().orElseThrow();
 
         term.handOver(true);
-        nodes.pass(STEP);
+        nodes.advance(STEP);
 
         assertThat(term.promise()).isZero();
         assertThat(next.isHandingOver()).isFalse();
@@ -288,9 +288,9 @@ class ActiveTermTest {
 
     @Test
     void validityGrowsWhenTheRenewalIsDue() {
-        nodes.pass(term.untilRenewal().minusMillis(20));
+        nodes.advance(term.untilRenewal().minusMillis(20));
         Duration before = term.promise();
-        nodes.pass(ofMillis(40));
+        nodes.advance(ofMillis(40));
 
         assertAbout(term.promise().minus(before), LEASE.dividedBy(3));
         assertAbout(term.untilRenewal(), LEASE.dividedBy(3));
@@ -346,7 +346,7 @@ class ActiveTermTest {
                 lock -> new VirtualElection(redlock, lock, process, ElectionFault.NONE).election);
         shards.start();
         shards.asked(true);
-        nodes.pass(ofSeconds(2));
+        nodes.advance(ofSeconds(2));
         return shards;
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.election;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -78,7 +78,7 @@ class ElectionEventsTest {
                 election.allow(Condition.HEALTHY, false);
             }
             Redlock other = cluster.client("pod-b");
-            Acquisition acquisition = ask(other, Lock.named("payments", LEASE), LEASE.dividedBy(2))
+            Acquisition acquisition = acquireAsync(other, Lock.named("payments", LEASE), LEASE.dividedBy(2))
                     .get(20, TimeUnit.SECONDS);
             // The wait is shorter than the lease, so no lease had to expire.
             assertThat(acquisition).isInstanceOf(Acquisition.Acquired.class);
@@ -126,7 +126,7 @@ class ElectionEventsTest {
             });
             election.start();
 
-            Acquisition next = ask(cluster.client("pod-b"), Lock.named("payments", LEASE), PATIENCE)
+            Acquisition next = acquireAsync(cluster.client("pod-b"), Lock.named("payments", LEASE), PATIENCE)
                     .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
 
             assertThat(next).isInstanceOf(Acquisition.Acquired.class);

@@ -3,7 +3,7 @@ package dev.holdfast.redlock.election;
 import static dev.holdfast.redlock.election.Plan.NOBODY;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.redlock.election.Plan.Sharer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 /** Properties of the plan, for random pods and owners. */
 class PlanTest {
 
-    private static final int SEEDS = Extent.of(300, 20_000);
+    private static final int SEEDS = SampleSize.of(300, 20_000);
 
     private record Case(Random random, List<Sharer> members, List<String> owners) {
         Plan plan() {

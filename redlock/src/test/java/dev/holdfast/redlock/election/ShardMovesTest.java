@@ -38,7 +38,7 @@ class ShardMovesTest {
         moves.follow(own, List.of(owner), false, process.now(), LINGER.toNanos());
         assertThat(moves.awaits()).isEqualTo(0b1111_1111);
 
-        nodes.pass(LINGER.multipliedBy(2));
+        nodes.advance(LINGER.multipliedBy(2));
         moves.follow(own, List.of(owner, member("b", 2, 0), member("c", 3, 0)), false, process.now(), LINGER.toNanos());
 
         assertThat(moves.awaits()).isEqualTo(0b0000_1111);

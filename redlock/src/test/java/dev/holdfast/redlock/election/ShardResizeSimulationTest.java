@@ -4,8 +4,8 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
-import dev.holdfast.redlock.election.VirtualPod.Habit;
+import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.election.VirtualPod.NotificationMode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Changes the number of shards under running pods. {@link ShardSimulation} fails if work runs under two numbers. */
 class ShardResizeSimulationTest {
-    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(20, 250));
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", SampleSize.of(20, 250));
 
     @Test
     void podsGetTheNewNumberWhicheverStepTheOperatorDiesAtAndWhicheverPodIsCutOff() {
@@ -23,32 +23,32 @@ class ShardResizeSimulationTest {
             ShardSimulation run = new ShardSimulation(seed);
             Random random = run.nodes.random;
             VirtualOperator operator = start(run, 8);
-            operator.fatal.add(List.of(VirtualOperator.Step.values()).get(seed % 5));
+            operator.crashAfterSteps.add(List.of(VirtualOperator.Step.values()).get(seed % 5));
             VirtualPod victim = run.running().getFirst();
             Consumer<Boolean> unseen = isOn -> {
                 if (isOn) {
-                    operator.unseen.add(victim);
+                    operator.podsWithoutUpdates.add(victim);
                 } else {
-                    operator.unseen.remove(victim);
+                    operator.podsWithoutUpdates.remove(victim);
                 }
             };
             Consumer<Boolean> fault = List.<Consumer<Boolean>>of(
-                            victim.process::cutOff,
+                            victim.process::setCutOff,
                             unseen,
-                            unseen.andThen(victim.process::cutOff),
-                            unseen.andThen(victim.process::freeze))
+                            unseen.andThen(victim.process::setCutOff),
+                            unseen.andThen(victim.process::setFrozen))
                     .get(seed % 4);
 
-            operator.wanted = random.nextBoolean() ? 3 : 16;
-            run.nodes.pass(run.millis(0, random.nextBoolean() ? 1000 : 20_000));
+            operator.desiredShards = random.nextBoolean() ? 3 : 16;
+            run.nodes.advance(run.randomMillis(0, random.nextBoolean() ? 1000 : 20_000));
             fault.accept(true);
-            Duration down = run.millis(0, 8000);
+            Duration down = run.randomMillis(0, 8000);
             IntStream.range(0, 3).filter(_ -> random.nextInt(3) == 0).forEach(node -> run.nodes.restart(node, down));
-            run.nodes.pass(run.millis(0, 90_000));
-            operator.wanted = random.nextInt(4) == 0 ? random.nextInt(2, 10) : operator.wanted;
+            run.nodes.advance(run.randomMillis(0, 90_000));
+            operator.desiredShards = random.nextInt(4) == 0 ? random.nextInt(2, 10) : operator.desiredShards;
             fault.accept(false);
 
-            awaitNewNumber(run, operator, ofMinutes(2).plus(ShardSimulation.LONGEST_LEASE));
+            awaitNewNumber(run, operator, ofMinutes(2).plus(ShardSimulation.MAX_LEASE_DURATION));
             assertThat(run.running()).hasSize(3);
         }
     }
@@ -58,11 +58,11 @@ class ShardResizeSimulationTest {
         ShardSimulation run = new ShardSimulation(1);
         VirtualOperator operator = start(run, 8);
         VirtualPod older = run.running().getFirst();
-        operator.older.add(older);
-        run.measure();
+        operator.podsWithOldSidecar.add(older);
+        run.resetMeasurements();
 
-        operator.wanted = 16;
-        run.nodes.pass(ofMinutes(2));
+        operator.desiredShards = 16;
+        run.nodes.advance(ofMinutes(2));
 
         assertThat(operator.shards()).isEqualTo(8);
         assertThat(run.moves()).isZero();
@@ -75,21 +75,21 @@ class ShardResizeSimulationTest {
         ShardSimulation run = new ShardSimulation(1);
         VirtualOperator operator = start(run, 8);
         VirtualPod older = run.running().getFirst();
-        operator.unseen.add(older);
+        operator.podsWithoutUpdates.add(older);
 
-        operator.wanted = 16;
-        run.nodes.pass(ofMinutes(2));
+        operator.desiredShards = 16;
+        run.nodes.advance(ofMinutes(2));
 
         assertThat(operator.shards()).isEqualTo(16);
-        assertThat(run.running()).map(VirtualPod::held).containsExactly(8, 0, 0);
+        assertThat(run.running()).map(VirtualPod::heldShardCount).containsExactly(8, 0, 0);
         older.kill();
         awaitNewNumber(run, operator, ofMinutes(1));
     }
 
     private static VirtualOperator start(ShardSimulation run, int shards) {
         List.of("a", "b", "c")
-                .forEach(name -> run.start(name, shards, run.nodes.random.nextBoolean() ? Habit.FOLLOWS : Habit.POLLS));
-        run.awaitEven(ofSeconds(30));
+                .forEach(name -> run.start(name, shards, run.nodes.random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS));
+        run.awaitBalanced(ofSeconds(30));
         return new VirtualOperator(run, shards);
     }
 
@@ -97,6 +97,6 @@ class ShardResizeSimulationTest {
         run.await(
                 "all pods share the new number",
                 atMost,
-                () -> run.isEven() && run.running().stream().allMatch(pod -> pod.count() == operator.wanted));
+                () -> run.isBalanced() && run.running().stream().allMatch(pod -> pod.shardCount() == operator.desiredShards));
     }
 }

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.holdfast.redlock.Extent;
-import dev.holdfast.redlock.election.VirtualPod.Habit;
+import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.election.VirtualPod.NotificationMode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ShardSimulationTest {
 
     private static final int FIRST = Integer.getInteger("shards.first", 1);
-    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(8, 20, 250));
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", SampleSize.of(8, 20, 250));
 
     /** A dead pod's lease, the time until its entry lapses, the settling, and the last promise of a shard that moves. */
     private static final Duration RECOVERY = ofSeconds(30);
@@ -31,7 +31,7 @@ class ShardSimulationTest {
     private static final Duration RECOVERY_OF_TWO_COUNTS = RECOVERY.plusSeconds(20);
 
     /** Waiters watch the records of dead pods only when the nodes vote again. */
-    private static final Duration QUARANTINE = ShardSimulation.LONGEST_LEASE.plusSeconds(5);
+    private static final Duration QUARANTINE = ShardSimulation.MAX_LEASE_DURATION.plusSeconds(5);
 
     @Test
     void rulesHoldAndShardsAreEvenSoonAfterAnyFaults() {
@@ -48,14 +48,14 @@ class ShardSimulationTest {
             ShardSimulation run = new ShardSimulation(seed);
             boolean hasOperator = seed % 2 == 0;
             if (hasOperator) {
-                run.nodes.operator(ShardSimulation.LONGEST_LEASE, ShardSimulation.LEASE.multipliedBy(2));
+                run.nodes.operator(ShardSimulation.MAX_LEASE_DURATION, ShardSimulation.LEASE.multipliedBy(2));
             }
             new Schedule(run, hasTwoCounts, hasOperator).play();
-            run.nodes.pass(recovery);
-            assertThat(run.isEven()).as("seed %d: %s", seed, run.running()).isTrue();
+            run.nodes.advance(recovery);
+            assertThat(run.isBalanced()).as("seed %d: %s", seed, run.running()).isTrue();
 
-            run.measure();
-            run.nodes.pass(ofSeconds(15));
+            run.resetMeasurements();
+            run.nodes.advance(ofSeconds(15));
             assertThat(run.moves())
                     .as("seed %d: moves after the recovery", seed)
                     .isZero();
@@ -65,32 +65,32 @@ class ShardSimulationTest {
     @Test
     void podWhoseEntryIsRefusedStopsBeforeAnotherCountCanBegin() {
         ShardSimulation run = new ShardSimulation(1);
-        VirtualPod old = run.start("old", 16, Habit.POLLS);
-        run.awaitEven(ofSeconds(1));
-        IntStream.range(0, 3).forEach(node -> run.nodes.full(node, true));
-        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
-        run.nodes.pass(ofSeconds(8));
-        assertThat(old.held()).isEqualTo(16);
-        run.nodes.pass(ofMinutes(1));
+        VirtualPod old = run.start("old", 16, NotificationMode.POLLS);
+        run.awaitBalanced(ofSeconds(1));
+        IntStream.range(0, 3).forEach(node -> run.nodes.setFull(node, true));
+        VirtualPod next = run.start("new", 32, NotificationMode.FOLLOWS);
+        run.nodes.advance(ofSeconds(8));
+        assertThat(old.heldShardCount()).isEqualTo(16);
+        run.nodes.advance(ofMinutes(1));
 
         old.process.loseRosterRequests();
-        IntStream.range(0, 3).forEach(node -> run.nodes.full(node, false));
+        IntStream.range(0, 3).forEach(node -> run.nodes.setFull(node, false));
 
-        run.await("the new pod has all shards", ofSeconds(5), () -> next.held() == 32);
+        run.await("the new pod has all shards", ofSeconds(5), () -> next.heldShardCount() == 32);
     }
 
     @Test
     void shardsStayWithTheirOwnersThroughTheQuarantineOfAllNodes() {
         ShardSimulation run = new ShardSimulation(1);
-        List<VirtualPod> pods = List.of(run.start("a", 16, Habit.FOLLOWS), run.start("b", 16, Habit.POLLS));
-        run.awaitEven(RECOVERY);
-        run.measure();
+        List<VirtualPod> pods = List.of(run.start("a", 16, NotificationMode.FOLLOWS), run.start("b", 16, NotificationMode.POLLS));
+        run.awaitBalanced(RECOVERY);
+        run.resetMeasurements();
 
         IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, ofSeconds(4)));
 
         for (int second = 0; second < 90; second++) {
-            run.nodes.pass(ofSeconds(1));
-            assertThat(pods).allMatch(pod -> pod.held() == 8);
+            run.nodes.advance(ofSeconds(1));
+            assertThat(pods).allMatch(pod -> pod.heldShardCount() == 8);
         }
         assertThat(run.moves()).isZero();
     }
@@ -99,32 +99,32 @@ class ShardSimulationTest {
     @Test
     void withoutAnOperatorTheQuarantineCountsFromTheStartOfTheOldestSidecar() {
         ShardSimulation run = new ShardSimulation(1);
-        VirtualPod old = run.start("old", 16, Habit.FOLLOWS);
-        run.awaitEven(ofSeconds(1));
+        VirtualPod old = run.start("old", 16, NotificationMode.FOLLOWS);
+        run.awaitBalanced(ofSeconds(1));
         IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
-        run.nodes.pass(ofSeconds(50));
+        run.nodes.advance(ofSeconds(50));
         old.kill();
 
-        run.start("new", 16, Habit.FOLLOWS);
+        run.start("new", 16, NotificationMode.FOLLOWS);
 
-        assertThat(run.awaitEven(QUARANTINE.plus(RECOVERY))).isGreaterThan(ShardSimulation.LONGEST_LEASE);
+        assertThat(run.awaitBalanced(QUARANTINE.plus(RECOVERY))).isGreaterThan(ShardSimulation.MAX_LEASE_DURATION);
     }
 
     /** The frozen pod still takes itself for a member, and half of its shards are free. */
     @Test
     void nodeInQuarantineLetsNoPodWithAnotherCountIn() {
         ShardSimulation run = new ShardSimulation(1);
-        VirtualPod old = run.start("old", 32, Habit.FOLLOWS);
-        run.awaitEven(ofSeconds(1));
-        old.process.freeze(true);
-        VirtualPod next = run.start("new", 16, Habit.FOLLOWS);
-        run.await("the new pod has all shards", RECOVERY_OF_TWO_COUNTS, () -> next.held() == 16);
+        VirtualPod old = run.start("old", 32, NotificationMode.FOLLOWS);
+        run.awaitBalanced(ofSeconds(1));
+        old.process.setFrozen(true);
+        VirtualPod next = run.start("new", 16, NotificationMode.FOLLOWS);
+        run.await("the new pod has all shards", RECOVERY_OF_TWO_COUNTS, () -> next.heldShardCount() == 16);
 
         IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
-        old.process.freeze(false);
-        run.nodes.pass(ofSeconds(90));
+        old.process.setFrozen(false);
+        run.nodes.advance(ofSeconds(90));
 
-        assertThat(List.of(old.held(), next.held())).containsExactly(0, 16);
+        assertThat(List.of(old.heldShardCount(), next.heldShardCount())).containsExactly(0, 16);
     }
 
     /** The old pod renews its shards in the quarantine, but cannot write its entry again. */
@@ -132,42 +132,42 @@ class ShardSimulationTest {
     @CsvSource({"1, true", "2, false"})
     void quarantineMustOutlastTwoLeasesOfShards(int leases, boolean overlaps) {
         ShardSimulation run = new ShardSimulation(1);
-        run.nodes.operator(ShardSimulation.LONGEST_LEASE, ShardSimulation.LEASE.multipliedBy(leases));
-        VirtualPod old = run.start("old", 16, Habit.POLLS);
-        run.awaitEven(ofSeconds(1));
-        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
-        run.nodes.pass(ofSeconds(8));
+        run.nodes.operator(ShardSimulation.MAX_LEASE_DURATION, ShardSimulation.LEASE.multipliedBy(leases));
+        VirtualPod old = run.start("old", 16, NotificationMode.POLLS);
+        run.awaitBalanced(ofSeconds(1));
+        VirtualPod next = run.start("new", 32, NotificationMode.FOLLOWS);
+        run.nodes.advance(ofSeconds(8));
         old.process.loseRosterRequests();
 
         IntStream.range(0, 3).forEach(node -> run.nodes.restart(node, Duration.ZERO));
 
-        Throwable violation = catchThrowable(() -> run.nodes.pass(ofSeconds(40)));
+        Throwable violation = catchThrowable(() -> run.nodes.advance(ofSeconds(40)));
         if (overlaps) {
             assertThat(violation).hasMessageContaining("beside work under another count");
         } else {
             assertThat(violation).isNull();
-            assertThat(next.held()).isEqualTo(32);
+            assertThat(next.heldShardCount()).isEqualTo(32);
         }
     }
 
     @Test
     void podThatPollsTooSeldomTakesNoShardFromOthersAndLearnsWhy() {
         ShardSimulation run = new ShardSimulation(1);
-        run.start("healthy", 16, Habit.FOLLOWS);
-        VirtualPod slow = run.start("slow", 16, Habit.POLLS);
-        slow.hang(true);
+        run.start("healthy", 16, NotificationMode.FOLLOWS);
+        VirtualPod slow = run.start("slow", 16, NotificationMode.POLLS);
+        slow.setHanging(true);
         for (int poll = 0; poll < 6; poll++) {
             if (poll == 3) {
-                run.measure();
+                run.resetMeasurements();
             }
-            run.nodes.pass(ofSeconds(15));
-            slow.ask(true);
+            run.nodes.advance(ofSeconds(15));
+            slow.requestShards(true);
         }
 
         assertThat(run.moves()).isZero();
         assertThat(slow.shards.obstacle()).contains(Shards.Obstacle.POLLS_TOO_SELDOM);
-        slow.hang(false);
-        run.awaitEven(ofSeconds(10));
+        slow.setHanging(false);
+        run.awaitBalanced(ofSeconds(10));
     }
 
     /** Each run is one lock of the same pods. */
@@ -178,12 +178,12 @@ class ShardSimulationTest {
         for (int lock = 0; lock < locks; lock++) {
             ShardSimulation run = new ShardSimulation(lock);
             for (int pod = 0; pod < pods; pod++) {
-                run.start("pod-" + pod, shards, Habit.FOLLOWS).shards.spreadAfter(lock * shards);
-                run.nodes.pass(run.millis(0, 50));
+                run.start("pod-" + pod, shards, NotificationMode.FOLLOWS).shards.spreadAfter(lock * shards);
+                run.nodes.advance(run.randomMillis(0, 50));
             }
-            run.nodes.pass(ofSeconds(15));
+            run.nodes.advance(ofSeconds(15));
             IntStream.range(0, pods)
-                    .forEach(pod -> totals[pod] += run.running().get(pod).held());
+                    .forEach(pod -> totals[pod] += run.running().get(pod).heldShardCount());
         }
 
         assertThat(totals).containsOnly(locks * shards / pods);
@@ -200,16 +200,16 @@ class ShardSimulationTest {
     @Test
     void anotherCountWaitsForThePromisesOfASidecarThatRestartedAndThenStopped() {
         ShardSimulation run = new ShardSimulation(1);
-        VirtualPod first = run.start("old", 16, Habit.POLLS);
-        run.awaitEven(ofSeconds(1));
+        VirtualPod first = run.start("old", 16, NotificationMode.POLLS);
+        run.awaitBalanced(ofSeconds(1));
         first.kill();
-        VirtualPod second = run.start(first.self, Habit.POLLS);
-        run.nodes.pass(ofSeconds(1));
+        VirtualPod second = run.start(first.self, NotificationMode.POLLS);
+        run.nodes.advance(ofSeconds(1));
         second.stop();
 
-        run.start("new", 32, Habit.POLLS);
+        run.start("new", 32, NotificationMode.POLLS);
 
-        run.awaitEven(RECOVERY_OF_TWO_COUNTS);
+        run.awaitBalanced(RECOVERY_OF_TWO_COUNTS);
     }
 
     /** A held lease keeps its length. A restarted sidecar knows that length only from its predecessor's entry. */
@@ -218,44 +218,44 @@ class ShardSimulationTest {
     void anotherCountWaitsForLeasesFromBeforeTheSettingWasShortened(boolean sidecarRestarts) {
         ShardSimulation run = new ShardSimulation(1);
         run.lease = ofSeconds(60);
-        VirtualPod old = run.start("old", 16, Habit.FOLLOWS);
-        run.awaitEven(ofSeconds(1));
+        VirtualPod old = run.start("old", 16, NotificationMode.FOLLOWS);
+        run.awaitBalanced(ofSeconds(1));
         run.lease = ofSeconds(10);
         old.changeLease(run.lease);
-        run.nodes.pass(ofMinutes(5));
+        run.nodes.advance(ofMinutes(5));
         if (sidecarRestarts) {
             old.kill();
-            old = run.start(old.self, Habit.FOLLOWS);
-            run.nodes.pass(ofSeconds(1));
+            old = run.start(old.self, NotificationMode.FOLLOWS);
+            run.nodes.advance(ofSeconds(1));
         }
 
-        old.process.cutOff(true);
-        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+        old.process.setCutOff(true);
+        VirtualPod next = run.start("new", 32, NotificationMode.FOLLOWS);
 
-        run.await("the new pod has all shards", ofMinutes(4), () -> next.held() == 32);
+        run.await("the new pod has all shards", ofMinutes(4), () -> next.heldShardCount() == 32);
     }
 
     @Test
     void noLongerLeaseBeginsBeforeTheRosterKnowsOfIt() {
         ShardSimulation run = new ShardSimulation(1);
-        VirtualPod leaving = run.start("leaving", 16, Habit.FOLLOWS);
-        VirtualPod standby = run.start("standby", 16, Habit.FOLLOWS);
-        run.nodes.pass(ofSeconds(15));
+        VirtualPod leaving = run.start("leaving", 16, NotificationMode.FOLLOWS);
+        VirtualPod standby = run.start("standby", 16, NotificationMode.FOLLOWS);
+        run.nodes.advance(ofSeconds(15));
         standby.process.loseRosterRequests();
         standby.changeLease(ofSeconds(60));
         leaving.stop();
-        run.nodes.pass(ofSeconds(2));
+        run.nodes.advance(ofSeconds(2));
 
-        standby.process.cutOff(true);
-        VirtualPod next = run.start("new", 32, Habit.FOLLOWS);
+        standby.process.setCutOff(true);
+        VirtualPod next = run.start("new", 32, NotificationMode.FOLLOWS);
 
-        run.await("the new pod has all shards", ofMinutes(4), () -> next.held() == 32);
+        run.await("the new pod has all shards", ofMinutes(4), () -> next.heldShardCount() == 32);
     }
 
     @Test
     void simulationNoticesAPodThatBeginsByItsOldPlan() {
         ShardSimulation run = new ShardSimulation(1);
-        run.beginsWithoutAsking = true;
+        run.skipsBeginCheck = true;
 
         assertThatThrownBy(() -> returnAfterAnotherCountHasBegun(run)).hasMessageContaining("under another count");
     }
@@ -265,26 +265,26 @@ class ShardSimulationTest {
     void simulationNoticesAFaultInTheElection(ElectionFault fault, String violation) {
         ShardSimulation run = new ShardSimulation(1);
         run.fault = fault;
-        run.start("a", 16, Habit.FOLLOWS);
-        run.awaitEven(ofSeconds(1));
-        run.start("b", 16, Habit.FOLLOWS);
+        run.start("a", 16, NotificationMode.FOLLOWS);
+        run.awaitBalanced(ofSeconds(1));
+        run.start("b", 16, NotificationMode.FOLLOWS);
 
-        assertThatThrownBy(() -> run.awaitEven(RECOVERY)).hasMessageContaining(violation);
+        assertThatThrownBy(() -> run.awaitBalanced(RECOVERY)).hasMessageContaining(violation);
     }
 
     /** The old pod's shards from 16 on are free when it returns, and its looks at the roster fail at first. */
     private static VirtualPod returnAfterAnotherCountHasBegun(ShardSimulation run) {
-        VirtualPod old = run.start("old", 32, Habit.FOLLOWS);
-        run.awaitEven(ofSeconds(1));
-        old.process.cutOff(true);
-        VirtualPod next = run.start("new", 16, Habit.FOLLOWS);
-        run.await("the new pod has all shards", ofSeconds(40), () -> next.held() == 16);
+        VirtualPod old = run.start("old", 32, NotificationMode.FOLLOWS);
+        run.awaitBalanced(ofSeconds(1));
+        old.process.setCutOff(true);
+        VirtualPod next = run.start("new", 16, NotificationMode.FOLLOWS);
+        run.await("the new pod has all shards", ofSeconds(40), () -> next.heldShardCount() == 16);
 
-        run.nodes.mistreatRosters(1);
-        old.process.cutOff(false);
-        run.nodes.pass(ofSeconds(2));
-        run.nodes.mistreatRosters(0);
-        run.nodes.pass(ofSeconds(5));
+        run.nodes.setRosterFaultRate(1);
+        old.process.setCutOff(false);
+        run.nodes.advance(ofSeconds(2));
+        run.nodes.setRosterFaultRate(0);
+        run.nodes.advance(ofSeconds(5));
         return old;
     }
 
@@ -310,7 +310,7 @@ class ShardSimulationTest {
         void play() {
             IntStream.range(0, random.nextInt(1, 5)).forEach(_ -> start("pod-" + names++));
             while (run.nodes.now() < ofSeconds(60).toNanos()) {
-                run.nodes.pass(run.millis(0, random.nextBoolean() ? 300 : 8000));
+                run.nodes.advance(run.randomMillis(0, random.nextBoolean() ? 300 : 8000));
                 List<VirtualPod> pods = run.running();
                 strike(pods.get(random.nextInt(pods.size())));
                 if (run.running().isEmpty()) {
@@ -321,13 +321,13 @@ class ShardSimulationTest {
                 // Each sidecar times the quarantine by itself, so the oldest one that still runs ends it.
                 lastEnd = Math.max(lastEnd, run.running().getFirst().startedAt + QUARANTINE.toNanos());
             }
-            run.nodes.pass(Duration.ofNanos(Math.max(0, lastEnd - run.nodes.now())));
+            run.nodes.advance(Duration.ofNanos(Math.max(0, lastEnd - run.nodes.now())));
         }
 
         private void start(String name) {
             int shards = hasTwoCounts && random.nextBoolean() ? 2 * count : count;
-            Habit habit = random.nextBoolean() ? Habit.FOLLOWS : Habit.POLLS;
-            run.start(new ShardKeeper.Self(name, "m" + random.nextInt(3), shards), habit);
+            NotificationMode notificationMode = random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS;
+            run.start(new ShardKeeper.Self(name, "m" + random.nextInt(3), shards), notificationMode);
         }
 
         private void strike(VirtualPod pod) {
@@ -339,26 +339,26 @@ class ShardSimulationTest {
                 case 3 -> pod.kill();
                 case 4 -> { // Its sidecar starts again, without saved leases.
                     pod.kill();
-                    run.start(pod.self, Habit.FOLLOWS);
+                    run.start(pod.self, NotificationMode.FOLLOWS);
                 }
-                case 5 -> forAWhile(pod.process::freeze);
-                case 6 -> forAWhile(pod.process::cutOff);
-                case 7 -> forAWhile(pod::hang);
-                case 8 -> forAWhile(isOn -> pod.ask(!isOn));
+                case 5 -> forAWhile(pod.process::setFrozen);
+                case 6 -> forAWhile(pod.process::setCutOff);
+                case 7 -> forAWhile(pod::setHanging);
+                case 8 -> forAWhile(isOn -> pod.requestShards(!isOn));
                 case 9 -> {
                     double share = random.nextDouble();
-                    forAWhile(isOn -> run.nodes.mistreatRosters(isOn ? share : 0));
+                    forAWhile(isOn -> run.nodes.setRosterFaultRate(isOn ? share : 0));
                 }
                 case 10, 11 -> restartNodes();
                 default -> {
                     int nodes = random.nextInt(1, 4);
-                    forAWhile(isOn -> IntStream.range(0, nodes).forEach(node -> run.nodes.full(node, isOn)));
+                    forAWhile(isOn -> IntStream.range(0, nodes).forEach(node -> run.nodes.setFull(node, isOn)));
                 }
             }
         }
 
         private void restartNodes() {
-            Duration down = run.millis(0, 8000);
+            Duration down = run.randomMillis(0, 8000);
             IntStream.range(0, 3).filter(_ -> random.nextBoolean()).forEach(node -> run.nodes.restart(node, down));
             hasQuarantine = true;
             lastEnd = Math.max(lastEnd, run.nodes.now() + down.plus(QUARANTINE).toNanos());
@@ -371,11 +371,11 @@ class ShardSimulationTest {
         }
 
         private void forAWhile(Consumer<Boolean> fault) {
-            long lasts = run.millis(0, random.nextBoolean() ? 5000 : 40_000).toNanos();
+            long lasts = run.randomMillis(0, random.nextBoolean() ? 5000 : 40_000).toNanos();
             lastEnd = Math.max(lastEnd, run.nodes.now() + lasts);
             log("for " + lasts / 1_000_000 + " ms");
             fault.accept(true);
-            run.nodes.after(lasts, () -> fault.accept(false));
+            run.nodes.schedule(lasts, () -> fault.accept(false));
         }
     }
 }

@@ -55,7 +55,7 @@ class ClusterBoardTest {
     void clustersReadEachOthersReports(Path executable) throws Exception {
         try (ClusterServers these = new ClusterServers(executable, 4)) {
             NodeSet fra = these.set("fra", "dub");
-            NodeSet dub = these.on(List.of(0, 1, 3), "dub", "fra");
+            NodeSet dub = these.setOn(List.of(0, 1, 3), "dub", "fra");
             these.server(0).command("SET " + dub.keys().report("dub") + " \"no \\xff report\"");
             these.server(1).command("LPUSH " + dub.keys().report("dub") + " list");
             ClusterBoard other = new ClusterBoard("other");
@@ -120,7 +120,7 @@ class ClusterBoardTest {
         rounds(copy, 1);
 
         try (ClusterServers others = new ClusterServers(RedisProcess.anyExecutable(), 1)) {
-            NodeSet set = others.on(List.of(0), "fra");
+            NodeSet set = others.setOn(List.of(0), "fra");
             copy.exchange(set, Map.of(), Set.of(), "");
             assertThat(copy.exchange(set, Map.of(), Set.of(), "").name()).isEqualTo(OWN);
         }

@@ -1,7 +1,7 @@
 package dev.holdfast.redlock.redis;
 
 import static dev.holdfast.redlock.redis.ClusterServers.LEASE;
-import static dev.holdfast.redlock.redis.ExternalServers.PATIENCE;
+import static dev.holdfast.redlock.redis.ExternalServers.AWAIT_TIMEOUT;
 import static dev.holdfast.redlock.redis.ExternalServers.awaitAllVoting;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
@@ -9,7 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
-import dev.holdfast.redlock.Asking;
+import dev.holdfast.redlock.AsyncAcquire;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
@@ -54,7 +54,7 @@ class ClustersOnRedisTest {
     }
 
     private static void awaitReason(Redlock client, String reason) {
-        await().atMost(PATIENCE)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(client.nodeStatus().getFirst().reason()).startsWith(reason));
     }
@@ -72,13 +72,13 @@ class ClustersOnRedisTest {
                         + fra.keys().waiters("payments") + " " + name;
         for (int node = 0; node < 3; node++) {
             RedisProcess server = servers.server(node);
-            await().atMost(PATIENCE).until(() -> server.command(count).equals(":1"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> server.command(count).equals(":1"));
         }
     }
 
     private static void pause(NodeSet set) {
         LockBar bar = new LockBar("payments", "pause", new SystemEnvironment());
-        await().atMost(PATIENCE).until(() -> bar.advance(set, _ -> true, Duration.ZERO), Survey::isBarred);
+        await().atMost(AWAIT_TIMEOUT).until(() -> bar.advance(set, _ -> true, Duration.ZERO), Survey::isBarred);
     }
 
     /** The signatures of the wrong list stay on the servers, and must not count. */
@@ -86,16 +86,16 @@ class ClustersOnRedisTest {
     void setStartsOnlyWhenBothClustersReachTheSameServers() throws Exception {
         Redlock first = servers.client(fra, "payments-0");
         awaitReason(first, "it waits until cluster dub reaches the same servers");
-        Redlock wrong = servers.client(servers.on(List.of(0, 1, 3), "dub", "fra"), "payments-0");
+        Redlock wrong = servers.client(servers.setOn(List.of(0, 1, 3), "dub", "fra"), "payments-0");
         CompletableFuture<Acquisition> inVain =
-                Asking.ask(wrong, LOCK, LEASE.multipliedBy(5).dividedBy(2));
+                AsyncAcquire.acquireAsync(wrong, LOCK, LEASE.multipliedBy(5).dividedBy(2));
         assertThat(first.acquire(LOCK, LEASE.multipliedBy(5).dividedBy(2))).isInstanceOf(Acquisition.NoQuorum.class);
         assertThat(inVain.get()).isInstanceOf(Acquisition.NoQuorum.class);
 
         wrong.close();
         Redlock second = servers.client(dub, "payments-0");
 
-        Lease held = lease(first.acquire(LOCK, PATIENCE));
+        Lease held = lease(first.acquire(LOCK, AWAIT_TIMEOUT));
         awaitAllVoting(second);
         assertThat(second.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
         assertThat(held.isHeld()).isTrue();
@@ -104,7 +104,7 @@ class ClustersOnRedisTest {
     /** The uid of a shared set stays when a person corrects the set, and so do its keys. */
     @Test
     void setStartsWhenAClusterWithAListOfAnotherLengthIsRemoved() throws Exception {
-        Redlock wrong = servers.client(servers.on(List.of(0), "dub", "fra"), "payments-0");
+        Redlock wrong = servers.client(servers.setOn(List.of(0), "dub", "fra"), "payments-0");
         awaitReason(wrong, "it waits until cluster fra");
         Redlock right = servers.client(fra, "payments-0");
         awaitReason(right, "its node set has 1 Redis nodes, not 3");
@@ -113,7 +113,7 @@ class ClustersOnRedisTest {
 
         right.shareWith(List.of("fra"));
 
-        assertThat(lease(right.acquire(LOCK, PATIENCE)).isHeld()).isTrue();
+        assertThat(lease(right.acquire(LOCK, AWAIT_TIMEOUT)).isHeld()).isTrue();
     }
 
     @Test
@@ -122,24 +122,24 @@ class ClustersOnRedisTest {
                 new ClusterServers(RedisProcess.anyExecutable(), 3, "--appendonly", "yes", "--appendfsync", "always")) {
             Redlock lost = durable.client(durable.set("fra", "dub"), "payments-0");
             Redlock left = durable.client(durable.set("dub", "fra"), "payments-0");
-            long token = lease(lost.acquire(LOCK, PATIENCE)).fencingToken();
+            long token = lease(lost.acquire(LOCK, AWAIT_TIMEOUT)).fencingToken();
             awaitAllVoting(left);
             lost.close();
             durable.server(0).kill();
 
             durable.server(2).restart();
 
-            assertThat(lease(left.acquire(LOCK, PATIENCE)).fencingToken()).isGreaterThan(token);
+            assertThat(lease(left.acquire(LOCK, AWAIT_TIMEOUT)).fencingToken()).isGreaterThan(token);
         }
     }
 
     @Test
     void lockGoesToTheNamedClusterAlthoughAPodOfTheOwnWaitsLonger() throws Exception {
         NodeSetAdmin.create(fra);
-        Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, PATIENCE));
-        CompletableFuture<Acquisition> near = Asking.ask(servers.client(fra, "payments-1"), LOCK, PATIENCE);
+        Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, AWAIT_TIMEOUT));
+        CompletableFuture<Acquisition> near = AsyncAcquire.acquireAsync(servers.client(fra, "payments-1"), LOCK, AWAIT_TIMEOUT);
         awaitPlace("@payments-1.fra");
-        CompletableFuture<Acquisition> far = Asking.ask(servers.client(dub, "payments-1"), LOCK, PATIENCE);
+        CompletableFuture<Acquisition> far = AsyncAcquire.acquireAsync(servers.client(dub, "payments-1"), LOCK, AWAIT_TIMEOUT);
         awaitPlace("@payments-1.dub");
 
         assertThat(held.release(".dub", Lease.Departure.IN_ORDER).get()).isTrue();
@@ -155,7 +155,7 @@ class ClustersOnRedisTest {
     void censusShowsTheHolderAndThoseWhoCouldTakeOver() throws Exception {
         NodeSetAdmin.create(fra);
         assertThat(census().lease()).isEmpty();
-        Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, PATIENCE));
+        Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, AWAIT_TIMEOUT));
         try (Election works = new Election(servers.client(dub, "payments-0"), LOCK);
                 Election fails = new Election(servers.client(dub, "failing"), LOCK);
                 Election watches = new Election(servers.client(dub, "watcher"), LOCK)) {
@@ -163,7 +163,7 @@ class ClustersOnRedisTest {
             watches.allow(Election.Condition.HEALTHY, false);
             List.of(works, fails, watches).forEach(Election::start);
             String places = "ZCARD " + fra.keys().waiters("payments");
-            await().atMost(PATIENCE)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> servers.server(0).command(places).equals(":3"));
             awaitPlace("@payments-0.dub");
             servers.server(0).command("ZADD " + fra.keys().waiters("payments") + " 1 1000000000000000.p.1@expired.dub");
@@ -174,7 +174,7 @@ class ClustersOnRedisTest {
             LockCensus.ShownLease shown = census.lease().orElseThrow();
             assertThat(shown.holder()).isEqualTo(new Holder("payments-0.fra", held.fencingToken()));
             assertThat(shown.length()).isEqualTo(LEASE);
-            await().atMost(PATIENCE).until(() -> census().lease().orElseThrow().operation() > shown.operation());
+            await().atMost(AWAIT_TIMEOUT).until(() -> census().lease().orElseThrow().operation() > shown.operation());
         }
     }
 
@@ -197,7 +197,7 @@ class ClustersOnRedisTest {
 
         LockBar.lift(dub, "payments");
         assertThat(census().bars()).isEmpty();
-        assertThat(lease(client.acquire(LOCK, PATIENCE)).isHeld()).isTrue();
+        assertThat(lease(client.acquire(LOCK, AWAIT_TIMEOUT)).isHeld()).isTrue();
     }
 
     @Test
@@ -211,7 +211,7 @@ class ClustersOnRedisTest {
                 .isTrue();
 
         assertThat(census().bars()).isEmpty();
-        assertThat(lease(servers.client(fra, "payments-0").acquire(LOCK, PATIENCE))
+        assertThat(lease(servers.client(fra, "payments-0").acquire(LOCK, AWAIT_TIMEOUT))
                         .isHeld())
                 .isTrue();
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.get;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -53,11 +53,11 @@ class DrainTest {
     @Test
     void drainWaitsForHeldLeasesAndRefusesNewOnes() throws Exception {
         Redlock redlock = cluster.client("pod");
-        Lease lease = acquired(ask(redlock, Lock.named("payments", LEASE), LEASE));
+        Lease lease = acquired(acquireAsync(redlock, Lock.named("payments", LEASE), LEASE));
         assertThat(leftOf("pod")).hasSizeGreaterThanOrEqualTo(2);
 
         CompletableFuture<Void> drained = redlock.drain();
-        assertThat(get(ask(redlock, Lock.named("reports", LEASE), LEASE))).isInstanceOf(Acquisition.Cancelled.class);
+        assertThat(get(acquireAsync(redlock, Lock.named("reports", LEASE), LEASE))).isInstanceOf(Acquisition.Cancelled.class);
         assertThat(drained).isNotDone();
         assertThat(lease.isHeld()).isTrue();
         lease.release();
@@ -76,7 +76,7 @@ class DrainTest {
                 }
             }
         });
-        Lease lease = acquired(ask(redlock, Lock.named("payments", LEASE), LEASE));
+        Lease lease = acquired(acquireAsync(redlock, Lock.named("payments", LEASE), LEASE));
         cluster.server(2).freeze();
         lease.release();
         CompletableFuture<Integer> timeoutsOfTheDrain = redlock.drain().thenApply(_ -> timeouts.get());

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.redis.ExternalServers.PATIENCE;
+import static dev.holdfast.redlock.redis.ExternalServers.AWAIT_TIMEOUT;
 import static dev.holdfast.redlock.redis.ExternalServers.awaitAllVoting;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -56,20 +56,20 @@ class ExternalNodesTest {
     }
 
     private static Lease acquire(Redlock client) throws InterruptedException {
-        Acquisition result = client.acquire(LOCK, PATIENCE);
+        Acquisition result = client.acquire(LOCK, AWAIT_TIMEOUT);
         assertThat(result).isInstanceOf(Acquisition.Acquired.class);
         return ((Acquisition.Acquired) result).lease();
     }
 
     private static void awaitReason(Supplier<List<NodeStatus>> status, int node, String beginning) {
-        await().atMost(PATIENCE).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             assertThat(status.get().get(node).reason()).startsWith(beginning);
             assertThat(status.get().get(node).state()).isNotEqualTo(State.VOTING);
         });
     }
 
     private static void awaitMistake(NodeSet set, int node, FailureCause cause, String beginning) {
-        await().atMost(PATIENCE).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             NodeSetAdmin.Finding found =
                     NodeSetAdmin.inspect(set, Optional.empty()).get(node);
             assertThat(found.status().reason()).startsWith(beginning);
@@ -103,9 +103,9 @@ class ExternalNodesTest {
             Lease held = acquire(servers.client("a"));
             RedisProcess replacement = servers.newServer();
 
-            servers.address(0).leadTo(replacement.endpoint());
+            servers.address(0).routeTo(replacement.endpoint());
 
-            await().atMost(PATIENCE).until(() -> !replacement.heldBy("a").isEmpty());
+            await().atMost(AWAIT_TIMEOUT).until(() -> !replacement.heldBy("a").isEmpty());
             assertThat(held.isHeld()).isTrue();
             assertThat(NodeSetAdmin.inspect(servers.set())).allMatch(node -> node.state() == State.VOTING);
         }
@@ -118,14 +118,14 @@ class ExternalNodesTest {
             Lease first = acquire(servers.client("a"));
 
             for (int node = 0; node < names; node++) {
-                servers.address(node).leadTo(servers.newServer().endpoint());
+                servers.address(node).routeTo(servers.newServer().endpoint());
             }
             Lease second = acquire(servers.client("b"));
             assertThat(first.isHeld()).isFalse();
             assertThat(second.fencingToken()).isGreaterThan(first.fencingToken());
 
             for (int node = 0; node < names; node++) {
-                servers.address(node).leadTo(servers.server(node).endpoint());
+                servers.address(node).routeTo(servers.server(node).endpoint());
             }
             assertThat(NodeSetAdmin.inspect(servers.set()).subList(0, names))
                     .noneMatch(node -> node.state() == State.VOTING);
@@ -140,7 +140,7 @@ class ExternalNodesTest {
         try (ExternalServers servers = new ExternalServers(1, LEASE)) {
             Endpoint first = servers.server(0).endpoint();
             servers.address(0)
-                    .leadTo(
+                    .routeTo(
                             first,
                             servers.newServer().endpoint(),
                             servers.newServer().endpoint());
@@ -151,7 +151,7 @@ class ExternalNodesTest {
             assertThat(one.acquire(LOCK, LEASE.multipliedBy(3))).isInstanceOf(Acquisition.NoQuorum.class);
             awaitReason(other::nodeStatus, 0, "its address leads to several servers");
 
-            servers.address(0).leadTo(first);
+            servers.address(0).routeTo(first);
             assertThat(acquire(one).isHeld()).isTrue();
             awaitAllVoting(other);
             assertThat(other.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
@@ -163,7 +163,7 @@ class ExternalNodesTest {
         try (ExternalServers servers = new ExternalServers(1, LEASE);
                 Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
             servers.address(0)
-                    .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
+                    .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
 
             Sight sight = lookout.look(new Look("nonce", true, List.of(Look.NOBODY), 0, "", List.of()));
 
@@ -176,7 +176,7 @@ class ExternalNodesTest {
     void addressOfAllNodesIsNamedAsSeveralServers() throws Exception {
         try (ExternalServers servers = voting(3)) {
             servers.address(0)
-                    .leadTo(
+                    .routeTo(
                             servers.server(1).endpoint(),
                             servers.server(2).endpoint(),
                             servers.server(0).endpoint());
@@ -191,7 +191,7 @@ class ExternalNodesTest {
         try (ExternalServers servers = voting(3)) {
             Redlock right = servers.client("a");
             Lease held = acquire(right);
-            await().atMost(PATIENCE).until(() -> isInUse(servers, 2));
+            await().atMost(AWAIT_TIMEOUT).until(() -> isInUse(servers, 2));
             List<Endpoint> list = new ArrayList<>(servers.set().nodes());
             list.set(2, servers.newServer().endpoint());
             NodeSet wrongSet = servers.set(list, LEASE, true);
@@ -215,12 +215,12 @@ class ExternalNodesTest {
     @Test
     void replacedServerHasNoVoteAndBecomesAMemberAgain() throws Exception {
         try (ExternalServers servers = voting(3)) {
-            servers.address(0).leadTo(servers.newServer().endpoint());
+            servers.address(0).routeTo(servers.newServer().endpoint());
             Redlock before = servers.client("a");
             awaitAllVoting(before);
             before.close();
 
-            servers.address(0).leadTo(servers.server(0).endpoint());
+            servers.address(0).routeTo(servers.server(0).endpoint());
 
             awaitMistake(servers.set(), 0, FailureCause.REPLACED, "another server has taken its place");
             awaitAllVoting(servers.client("b"));
@@ -288,7 +288,7 @@ class ExternalNodesTest {
     private static void replicate(RedisProcess replica, RedisProcess master) throws IOException {
         replica.command("REPLICAOF 127.0.0.1 " + master.endpoint().port());
         String isSynced = "EVAL \"return string.find(redis.call('INFO','replication'),'link_status:up') and 1 or 0\" 0";
-        await().atMost(PATIENCE).until(() -> replica.command(isSynced).equals(":1"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> replica.command(isSynced).equals(":1"));
     }
 
     /** A set that is not external runs the scripts and the rules of released versions. */
@@ -302,13 +302,13 @@ class ExternalNodesTest {
             assertThat(current.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
 
             servers.server(1).restart();
-            await().atMost(PATIENCE)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> !servers.server(1).heldBy("released").isEmpty());
             assertThat(first.isHeld()).isTrue();
             first.close();
 
             Lease second = acquire(current);
-            await().atMost(PATIENCE)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> !servers.server(1).heldBy("current").isEmpty());
             assertThat(second.fencingToken()).isGreaterThan(first.fencingToken());
             assertThat(released.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);

@@ -22,7 +22,7 @@ class ForgottenConnectionsTest {
     private static final Duration LEASE = Duration.ofMillis(500);
 
     private final ExternalServers servers = new ExternalServers(1, LEASE);
-    private final CutProxy proxy = servers.address(0);
+    private final FaultProxy proxy = servers.address(0);
     private final NodeSet managed = servers.set(servers.set().nodes(), LEASE, false);
 
     ForgottenConnectionsTest() throws IOException {}
@@ -36,7 +36,7 @@ class ForgottenConnectionsTest {
     void onlyOneCheckOfTheLoadFails() {
         try (NodeLoad load = new NodeLoad()) {
             assertThat(load.check(managed)).hasSize(1);
-            proxy.forget();
+            proxy.blackholeOpenConnections();
             assertThat(load.check(managed)).isEmpty();
             assertThat(load.check(managed)).hasSize(1);
         }
@@ -46,7 +46,7 @@ class ForgottenConnectionsTest {
     void onlyOnePollOfAnExternalNodeFails() {
         try (Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
             assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
-            proxy.forget();
+            proxy.blackholeOpenConnections();
             assertThat(poll(lookout, false)).isInstanceOf(Reply.Unreachable.class);
             assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
         }
@@ -62,9 +62,9 @@ class ForgottenConnectionsTest {
         try (SharedQuarantine quarantine = new SharedQuarantine(managed)) {
             for (Set<String> uids : List.of(Set.of("before"), Set.of("after"))) {
                 quarantine.watch(uids);
-                await().atMost(ExternalServers.PATIENCE)
+                await().atMost(ExternalServers.AWAIT_TIMEOUT)
                         .until(() -> new SharedNodes(managed).voting(uids).equals(List.of(new Outcome.Done<>(uids))));
-                proxy.forget();
+                proxy.blackholeOpenConnections();
             }
         }
     }

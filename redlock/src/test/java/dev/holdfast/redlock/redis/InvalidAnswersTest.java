@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -47,20 +47,20 @@ class InvalidAnswersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(6);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final Set<InvalidAnswer> TOO_LARGE = EnumSet.of(
-            InvalidAnswer.TWO_GIGABYTES,
-            InvalidAnswer.TWO_BILLION_ELEMENTS,
-            InvalidAnswer.ENDLESS_LINE,
-            InvalidAnswer.A_MILLION_ERRORS);
+    private static final Set<InvalidResponse> TOO_LARGE = EnumSet.of(
+            InvalidResponse.TWO_GIGABYTES,
+            InvalidResponse.TWO_BILLION_ELEMENTS,
+            InvalidResponse.ENDLESS_LINE,
+            InvalidResponse.A_MILLION_ERRORS);
 
     private RedisCluster cluster;
-    private CutProxy faulty;
+    private FaultProxy faulty;
     private NodeSet set;
 
     @BeforeEach
     void start() throws Exception {
         cluster = new RedisCluster(3, LEASE);
-        faulty = new CutProxy(cluster.server(2).endpoint());
+        faulty = new FaultProxy(cluster.server(2).endpoint());
         List<Endpoint> nodes = new ArrayList<>(cluster.set().nodes());
         nodes.set(2, faulty.endpoint());
         set = NodeSet.managed("test", cluster.set().uid(), nodes, LEASE, false, Security.none());
@@ -82,17 +82,17 @@ class InvalidAnswersTest {
         Redlock holder = cluster.client(set, "a");
         Redlock waiter = cluster.client(set, "b");
         awaitThird(holder, State.VOTING);
-        Lease lease = acquired(ask(holder, lock, Duration.ZERO));
-        CompletableFuture<Acquisition> waiting = ask(waiter, lock, Contender.FOREVER);
+        Lease lease = acquired(acquireAsync(holder, lock, Duration.ZERO));
+        CompletableFuture<Acquisition> waiting = acquireAsync(waiter, lock, Contender.FOREVER);
 
-        for (InvalidAnswer answer : InvalidAnswer.values()) {
+        for (InvalidResponse answer : InvalidResponse.values()) {
             awaitThird(waiter, State.VOTING);
-            faulty.answer(answer);
+            faulty.rewriteResponses(answer);
             assertThat(awaitThird(holder, State.UNREACHABLE).reason())
                     .as(answer.name())
                     .isNotEmpty();
             awaitThird(waiter, State.UNREACHABLE);
-            faulty.answer(UnaryOperator.identity());
+            faulty.rewriteResponses(UnaryOperator.identity());
             awaitThird(holder, State.VOTING);
             assertThat(lease.isHeld()).as(answer.name()).isTrue();
         }
@@ -105,10 +105,10 @@ class InvalidAnswersTest {
     void unfinishedAnswerDoesNotDelayTheOtherNodes() throws Exception {
         Redlock client = cluster.client(set, "a");
         awaitThird(client, State.VOTING);
-        faulty.answer(_ -> "$100000\r\n".getBytes(US_ASCII));
+        faulty.rewriteResponses(_ -> "$100000\r\n".getBytes(US_ASCII));
 
         for (int i = 0; i < 20; i++) {
-            assertThat(acquired(ask(client, Lock.key("k" + i, LEASE), Duration.ZERO))
+            assertThat(acquired(acquireAsync(client, Lock.key("k" + i, LEASE), Duration.ZERO))
                             .release()
                             .get())
                     .isTrue();
@@ -117,12 +117,12 @@ class InvalidAnswersTest {
 
     @ParameterizedTest
     @EnumSource(mode = Mode.EXCLUDE, names = "MORE_THAN_REQUESTED")
-    void operatorSeesTheReasonAndDoesNotAdmitTheNode(InvalidAnswer answer) {
-        String reason = answer == InvalidAnswer.NOTHING
+    void operatorSeesTheReasonAndDoesNotAdmitTheNode(InvalidResponse answer) {
+        String reason = answer == InvalidResponse.NOTHING
                 ? "it closed the connection"
                 : TOO_LARGE.contains(answer) ? "its reply is too large for a Redis node" : Failures.NOT_REDIS;
         NodeSet fresh = NodeSet.managed("new", "fresh", List.of(faulty.endpoint()), LEASE, false, Security.none());
-        faulty.answer(answer);
+        faulty.rewriteResponses(answer);
 
         List<NodeStatus> seen = NodeSetAdmin.inspect(set);
         assertThat(seen).extracting(NodeStatus::state).containsExactly(State.VOTING, State.VOTING, State.UNREACHABLE);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.CommandLine;
@@ -102,7 +102,7 @@ class JedisVersionsTest {
                 .collect(Collectors.joining(File.pathSeparator));
         assertThat(classPath).contains(jedis.toString());
 
-        try (RedisProcess server = RedisProcess.any()) {
+        try (RedisProcess server = RedisProcess.startAny()) {
             CommandLine.java(
                             "-XX:TieredStopAtLevel=1",
                             "-cp",
@@ -127,8 +127,8 @@ class JedisVersionsTest {
             Lock lock = Lock.key("parcel", Duration.ofSeconds(10));
             try (Redlock one = nodes.open("one");
                     Redlock other = nodes.open("other")) {
-                Lease first = acquired(ask(one, lock, Duration.ofSeconds(30)));
-                CompletableFuture<Acquisition> waiting = ask(other, lock, Duration.ofSeconds(30));
+                Lease first = acquired(acquireAsync(one, lock, Duration.ofSeconds(30)));
+                CompletableFuture<Acquisition> waiting = acquireAsync(other, lock, Duration.ofSeconds(30));
                 first.release();
                 assertThat(acquired(waiting).fencingToken()).isGreaterThan(first.fencingToken());
             }

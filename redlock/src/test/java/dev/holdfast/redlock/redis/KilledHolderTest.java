@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -52,7 +52,7 @@ class KilledHolderTest {
             Redlock redlock = open(
                             args[1], nodes, SavedLeases.open(Path.of(args[0])).orElseThrow())
                     .start();
-            Lease lease = acquired(ask(redlock, LOCK, Contender.FOREVER));
+            Lease lease = acquired(acquireAsync(redlock, LOCK, Contender.FOREVER));
             lease.save("note");
             System.out.println(lease.fencingToken());
             System.exit(System.in.read()); // It ends with the test's process.
@@ -86,7 +86,7 @@ class KilledHolderTest {
             } finally {
                 holder.destroyForcibly().waitFor();
             }
-            CompletableFuture<Acquisition> other = ask(cluster.client("b"), LOCK, Contender.FOREVER);
+            CompletableFuture<Acquisition> other = acquireAsync(cluster.client("b"), LOCK, Contender.FOREVER);
 
             try (SavedLeases saved = SavedLeases.open(directory).orElseThrow();
                     Redlock reordered = open(set.uid(), set.nodes().reversed(), saved);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.get;
 import static dev.holdfast.redlock.redis.SharedRedis.OPERATOR;
@@ -112,7 +112,7 @@ class NamespacesTest {
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
             redis.admin().admit(Set.of("victim", "thief"));
             try (Redlock victim = redis.set("victim").open("pod")) {
-                Lease lease = acquired(ask(victim, LOCK, PATIENCE));
+                Lease lease = acquired(acquireAsync(victim, LOCK, PATIENCE));
                 long before = lease.fencingToken();
 
                 for (String command : REFUSED) {
@@ -157,7 +157,7 @@ class NamespacesTest {
 
                 assertThat(lease.isHeld()).isTrue();
                 lease.release().get(5, TimeUnit.SECONDS);
-                assertThat(acquired(ask(victim, LOCK, PATIENCE)).fencingToken())
+                assertThat(acquired(acquireAsync(victim, LOCK, PATIENCE)).fencingToken())
                         .isBetween(before + 1, before + TimeUnit.MINUTES.toMicros(2));
             }
         }
@@ -172,10 +172,10 @@ class NamespacesTest {
             call(operator, "CONFIG", "SET", "maxmemory", "12mb");
             redis.admin().admit(Set.of("a", "b"));
             try (Redlock holder = redis.set("a").open("holder")) {
-                Lease lease = acquired(ask(holder, LOCK, PATIENCE));
-                Lease released = acquired(ask(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
+                Lease lease = acquired(acquireAsync(holder, LOCK, PATIENCE));
+                Lease released = acquired(acquireAsync(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
                 fill(b, operator);
-                acquired(ask(holder, Lock.named("from-the-reserve", SharedRedis.LEASE), PATIENCE))
+                acquired(acquireAsync(holder, Lock.named("from-the-reserve", SharedRedis.LEASE), PATIENCE))
                         .close();
                 try (NodeLoad load = new NodeLoad()) {
                     assertThat(load.check(redis.admin().set("any")))
@@ -189,7 +189,7 @@ class NamespacesTest {
                 try (Redlock other = redis.set("a").open("other")) {
                     await().until(() -> other.nodeStatus().getFirst().state() == State.VOTING);
                     for (int i = 0; i < 5; i++) {
-                        assertThat(get(ask(other, Lock.named("new-" + i, SharedRedis.LEASE), Duration.ZERO)))
+                        assertThat(get(acquireAsync(other, Lock.named("new-" + i, SharedRedis.LEASE), Duration.ZERO)))
                                 .isInstanceOfSatisfying(
                                         NoQuorum.class,
                                         refused ->
@@ -209,7 +209,7 @@ class NamespacesTest {
                 assertThat(call(operator, "DBSIZE")).isEqualTo(keys);
 
                 call(operator, "CONFIG", "SET", "maxmemory", "100mb");
-                Acquisition next = get(ask(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
+                Acquisition next = get(acquireAsync(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
                 assertThat(next).isInstanceOf(Acquisition.Acquired.class);
             }
         }

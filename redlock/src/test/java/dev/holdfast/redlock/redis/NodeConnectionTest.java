@@ -16,7 +16,7 @@ class NodeConnectionTest {
 
     @Test
     void fallbackIsUsedOnlyIfTheHostCannotBeReached() throws Exception {
-        try (RedisProcess server = RedisProcess.any()) {
+        try (RedisProcess server = RedisProcess.startAny()) {
             int port = server.endpoint().port();
             for (var endpoint : List.of(
                     new NodeSet.Endpoint("[no name]", port, Optional.of("127.0.0.1")),
@@ -30,7 +30,7 @@ class NodeConnectionTest {
 
     @Test
     void blockedWriteClosesTheConnection() throws Exception {
-        try (RedisProcess server = RedisProcess.any();
+        try (RedisProcess server = RedisProcess.startAny();
                 NodeConnection connection = NodeConnection.open(server.endpoint(), NodeSet.Security.none())) {
             CommandArguments largerThanTheBuffers = new CommandArguments(Command.ECHO).add(new byte[16 << 20]);
             server.freeze();
@@ -44,7 +44,7 @@ class NodeConnectionTest {
     /** Otherwise the answer to that command would be matched to a command of the old connection. */
     @Test
     void commandDoesNotReopenAnEndedConnection() throws Exception {
-        try (RedisProcess server = RedisProcess.any();
+        try (RedisProcess server = RedisProcess.startAny();
                 NodeConnection connection = NodeConnection.open(server.endpoint(), NodeSet.Security.none())) {
             assertThat(connection.info()).contains("redis_version");
 

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.get;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -64,7 +64,7 @@ class NodeFaultsTest {
         long slowest = 0;
         for (int i = 0; i < count; i++) {
             long before = System.nanoTime();
-            acquired(ask(client, Lock.key("k" + i, LEASE), Duration.ZERO))
+            acquired(acquireAsync(client, Lock.key("k" + i, LEASE), Duration.ZERO))
                     .release()
                     .get(5, TimeUnit.SECONDS);
             slowest = Math.max(slowest, System.nanoTime() - before);
@@ -75,7 +75,7 @@ class NodeFaultsTest {
     /** Its answer arrives later, and must not be matched to another request. */
     @Test
     void timeoutOfOneRequestDoesNotFailOthers() throws Exception {
-        CutProxy slow = new CutProxy(cluster.server(0).endpoint());
+        FaultProxy slow = new FaultProxy(cluster.server(0).endpoint());
         NodeSet set = NodeSet.managed(
                 "test", cluster.set().uid(), List.of(slow.endpoint()), LEASE, false, NodeSet.Security.none());
         AtomicInteger connections = new AtomicInteger();
@@ -120,7 +120,7 @@ class NodeFaultsTest {
 
     @Test
     void restartedNodeHasNoVoteUntilItsQuarantineIsOver() throws Exception {
-        Lease lease = acquired(ask(client, Lock.named("payments", LEASE), Duration.ZERO));
+        Lease lease = acquired(acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO));
         long before = System.nanoTime();
         cluster.server(0).restart();
         awaitState(0, State.QUARANTINED);
@@ -141,7 +141,7 @@ class NodeFaultsTest {
     @Test
     void leaseOutlastsTheRestartOfAllNodes() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
-        Lease lease = acquired(ask(client, lock, Duration.ZERO));
+        Lease lease = acquired(acquireAsync(client, lock, Duration.ZERO));
 
         for (int slot = 0; slot < 3; slot++) {
             cluster.server(slot).restart();
@@ -153,14 +153,14 @@ class NodeFaultsTest {
         }
 
         assertThat(lease.isHeld()).isTrue();
-        assertThat(get(ask(cluster.client("b"), lock, Duration.ofSeconds(1))))
+        assertThat(get(acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(1))))
                 .isInstanceOf(Acquisition.HeldByAnother.class);
     }
 
     /** Such a node answers, but it can neither grant nor renew. */
     @Test
     void fullNodeHasNoVoteUntilItHasMemoryAgain() throws Exception {
-        Lease lease = acquired(ask(client, Lock.named("payments", LEASE), Duration.ZERO));
+        Lease lease = acquired(acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO));
         cluster.server(0).command("CONFIG SET maxmemory 100kb");
 
         NodeStatus full = awaitState(0, State.QUARANTINED);
@@ -188,7 +188,7 @@ class NodeFaultsTest {
     void tokensRiseWhileEachNodeLosesItsMemoryInTurn() throws Exception {
         long last = 0;
         for (int slot = 0; slot < 3; slot++) {
-            Lease lease = acquired(ask(client, Lock.named("payments", LEASE), Duration.ofSeconds(20)));
+            Lease lease = acquired(acquireAsync(client, Lock.named("payments", LEASE), Duration.ofSeconds(20)));
             assertThat(lease.fencingToken()).isGreaterThan(last);
             last = lease.fencingToken();
             lease.release().get(5, TimeUnit.SECONDS);
@@ -196,7 +196,7 @@ class NodeFaultsTest {
             awaitState(slot, State.QUARANTINED);
             awaitState(slot, State.VOTING);
         }
-        Lease lease = acquired(ask(client, Lock.named("payments", LEASE), Duration.ofSeconds(20)));
+        Lease lease = acquired(acquireAsync(client, Lock.named("payments", LEASE), Duration.ofSeconds(20)));
         assertThat(lease.fencingToken()).isGreaterThan(last);
     }
 
@@ -204,7 +204,7 @@ class NodeFaultsTest {
     void refusalWithoutAQuorumNamesTheUnreachableNodes() throws Exception {
         cluster.server(0).kill();
         cluster.server(1).kill();
-        Acquisition refused = get(ask(client, Lock.named("payments", LEASE), Duration.ZERO));
+        Acquisition refused = get(acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO));
         assertThat(refused).isInstanceOfSatisfying(Acquisition.NoQuorum.class, none -> {
             assertThat(none.needed()).isEqualTo(2);
             assertThat(none.faults())

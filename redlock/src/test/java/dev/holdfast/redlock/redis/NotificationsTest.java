@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -39,13 +39,13 @@ class NotificationsTest {
     private static final Duration LEASE = Duration.ofMinutes(10);
 
     private RedisCluster cluster;
-    private CutProxy proxy;
+    private FaultProxy proxy;
     private NodeSet set;
 
     @BeforeEach
     void start() throws Exception {
         cluster = new RedisCluster(1, LEASE);
-        proxy = new CutProxy(cluster.server(0).endpoint());
+        proxy = new FaultProxy(cluster.server(0).endpoint());
         set = NodeSet.managed(
                 "test", cluster.set().uid(), List.of(proxy.endpoint()), LEASE, false, NodeSet.Security.none());
     }
@@ -59,14 +59,14 @@ class NotificationsTest {
     @Test
     void waiterLearnsOfTheReleaseAfterItsConnectionWasDropped() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
-        Lease held = acquired(ask(cluster.client("a"), lock, Duration.ZERO));
+        Lease held = acquired(acquireAsync(cluster.client("a"), lock, Duration.ZERO));
         try (Redlock waiter = set.open("b")) {
-            CompletableFuture<Acquisition> waiting = ask(waiter, lock, PATIENCE.multipliedBy(2));
+            CompletableFuture<Acquisition> waiting = acquireAsync(waiter, lock, PATIENCE.multipliedBy(2));
             // The answer is an array of the channels that have subscribers.
             String subscribed = "PUBSUB CHANNELS " + set.keys().entry("payments");
             await().atMost(PATIENCE)
                     .until(() -> cluster.server(0).command(subscribed).equals("*1"));
-            proxy.forget();
+            proxy.blackholeOpenConnections();
 
             held.release();
 
@@ -83,7 +83,7 @@ class NotificationsTest {
             node.flush();
             await().atMost(PATIENCE).until(() -> first.get() == 1);
 
-            proxy.forget();
+            proxy.blackholeOpenConnections();
             node.subscribe("b", second::incrementAndGet, _ -> {});
             node.flush();
 

@@ -23,13 +23,13 @@ class OverloadTest {
     private final SkippingClock clock = new SkippingClock();
     private final AtomicInteger changes = new AtomicInteger();
     private RedisCluster redis;
-    private CutProxy proxy;
+    private FaultProxy proxy;
     private RedisLockNode node;
 
     @BeforeEach
     void connect() throws Exception {
         redis = new RedisCluster(1, Duration.ofSeconds(10));
-        proxy = new CutProxy(redis.server(0).endpoint());
+        proxy = new FaultProxy(redis.server(0).endpoint());
         NodeSet set = NodeSet.managed(
                 "test",
                 redis.set().uid(),
@@ -73,7 +73,7 @@ class OverloadTest {
 
     @Test
     void silentConnectionIsReplacedWithoutAnOutage() throws Exception {
-        proxy.forget();
+        proxy.blackholeOpenConnections();
 
         assertThat(send(new Request.Status("nonce")).get()).isEqualTo(new Reply.Unreachable("no answer in time"));
 

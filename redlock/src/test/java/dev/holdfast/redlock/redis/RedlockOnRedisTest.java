@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -63,10 +63,10 @@ class RedlockOnRedisTest {
         Redlock b = connected("b");
         Lock lock = Lock.named("payments", LEASE);
 
-        Lease first = acquired(ask(a, lock, Duration.ZERO));
-        Acquisition refused = get(ask(b, lock, Duration.ZERO));
+        Lease first = acquired(acquireAsync(a, lock, Duration.ZERO));
+        Acquisition refused = get(acquireAsync(b, lock, Duration.ZERO));
         first.release().get(5, TimeUnit.SECONDS);
-        Lease second = acquired(ask(b, lock, Duration.ofSeconds(5)));
+        Lease second = acquired(acquireAsync(b, lock, Duration.ofSeconds(5)));
 
         assertThat(refused)
                 .isInstanceOfSatisfying(
@@ -81,10 +81,10 @@ class RedlockOnRedisTest {
     void releaseWakesTheWaiter() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
         Redlock[] clients = {cluster.client("a"), cluster.client("b")};
-        Lease lease = acquired(ask(clients[0], lock, Duration.ofSeconds(5)));
+        Lease lease = acquired(acquireAsync(clients[0], lock, Duration.ofSeconds(5)));
         long quickest = Long.MAX_VALUE;
         for (int i = 1; i <= 6; i++) {
-            CompletableFuture<Acquisition> waiting = ask(clients[i % 2], lock, Duration.ofSeconds(10));
+            CompletableFuture<Acquisition> waiting = acquireAsync(clients[i % 2], lock, Duration.ofSeconds(10));
             Thread.sleep(200);
             long before = System.nanoTime();
             lease.release();
@@ -97,7 +97,7 @@ class RedlockOnRedisTest {
 
     @Test
     void leaseIsRenewedUntilItIsReleased() throws Exception {
-        Lease lease = acquired(ask(connected("a"), Lock.named("payments", LEASE), Duration.ZERO));
+        Lease lease = acquired(acquireAsync(connected("a"), Lock.named("payments", LEASE), Duration.ZERO));
         for (int renewals = 0; renewals < 2; ) {
             Duration before = lease.validFor();
             Thread.sleep(100);
@@ -109,7 +109,7 @@ class RedlockOnRedisTest {
     @Test
     void renewalCanExtendTheLeaseDurationButNeverShortenIt() throws Exception {
         Duration shorter = LEASE.dividedBy(3);
-        Lease lease = acquired(ask(connected("a"), Lock.key("report", shorter), Duration.ZERO));
+        Lease lease = acquired(acquireAsync(connected("a"), Lock.key("report", shorter), Duration.ZERO));
         assertThat(lease.validFor()).isLessThan(shorter);
 
         assertThat(lease.renew(LEASE).get(5, TimeUnit.SECONDS)).isInstanceOf(Renewal.Renewed.class);
@@ -125,12 +125,12 @@ class RedlockOnRedisTest {
         Lock lock = Lock.key("report", LEASE);
         Redlock a = connected("a");
         Redlock b = connected("b");
-        Lease lease = acquired(ask(a, lock, Duration.ZERO));
+        Lease lease = acquired(acquireAsync(a, lock, Duration.ZERO));
         long began = System.nanoTime();
         assertThat(lease.releaseAndKeep(kept).get(5, TimeUnit.SECONDS)).isTrue();
 
         for (Duration wait : List.of(Duration.ZERO, Duration.ofMillis(100), Contender.WHILE_VANISHED)) {
-            assertThat(get(ask(b, lock, wait)))
+            assertThat(get(acquireAsync(b, lock, wait)))
                     .as("%s", wait)
                     .isInstanceOfSatisfying(
                             Acquisition.Kept.class,
@@ -138,7 +138,7 @@ class RedlockOnRedisTest {
         }
         assertThat(b.inspect(lock, 0).get(5, TimeUnit.SECONDS)).isInstanceOf(Redlock.Inspection.Kept.class);
         // The last holder has to wait as well.
-        Lease next = acquired(ask(a, lock, Duration.ofSeconds(10)));
+        Lease next = acquired(acquireAsync(a, lock, Duration.ofSeconds(10)));
         assertThat(System.nanoTime() - began).isGreaterThan(kept.toNanos() - 1_000_000);
         assertThat(next.fencingToken()).isGreaterThan(lease.fencingToken());
     }
@@ -148,7 +148,7 @@ class RedlockOnRedisTest {
         Redlock a = cluster.client("a");
         for (int i = 0; i < 300; i++) {
             Lock lock = Lock.named("cancelled-" + i, LEASE);
-            CompletableFuture<Acquisition> acquisition = ask(a, lock, Duration.ofSeconds(5));
+            CompletableFuture<Acquisition> acquisition = acquireAsync(a, lock, Duration.ofSeconds(5));
             // An acquisition takes some hundred microseconds, so these pauses hit every moment of it.
             LockSupport.parkNanos(i * 3_000L);
             if (!acquisition.cancel(false)) {
@@ -158,7 +158,7 @@ class RedlockOnRedisTest {
         Redlock b = cluster.client("b");
         for (int i = 0; i < 300; i++) {
             // The wait is shorter than the lease, so no lease had to expire.
-            Lease lease = acquired(ask(b, Lock.named("cancelled-" + i, LEASE), LEASE.dividedBy(2)));
+            Lease lease = acquired(acquireAsync(b, Lock.named("cancelled-" + i, LEASE), LEASE.dividedBy(2)));
             lease.release();
         }
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.get;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -39,7 +39,7 @@ class RefusalReasonTest {
     @BeforeEach
     void start() throws Exception {
         cluster = new RedisCluster(3, LONGEST);
-        acquired(ask(cluster.client("holder"), LOCK, Duration.ofSeconds(5)));
+        acquired(acquireAsync(cluster.client("holder"), LOCK, Duration.ofSeconds(5)));
     }
 
     @AfterEach
@@ -73,7 +73,7 @@ class RefusalReasonTest {
             awaitState(client, 0, NodeStatus.State.VOTING);
             awaitState(client, 2, NodeStatus.State.QUARANTINED);
 
-            Acquisition refused = get(ask(client, LOCK, Duration.ZERO));
+            Acquisition refused = get(acquireAsync(client, LOCK, Duration.ZERO));
 
             assertThat(refused).isInstanceOfSatisfying(Acquisition.NoQuorum.class, none -> {
                 assertThat(none.votes()).isEqualTo(1);
@@ -90,7 +90,7 @@ class RefusalReasonTest {
             awaitState(client, 0, NodeStatus.State.VOTING);
             awaitState(client, 2, NodeStatus.State.VOTING);
 
-            Acquisition refused = get(ask(client, LOCK, Duration.ZERO));
+            Acquisition refused = get(acquireAsync(client, LOCK, Duration.ZERO));
 
             assertThat(refused)
                     .isInstanceOfSatisfying(

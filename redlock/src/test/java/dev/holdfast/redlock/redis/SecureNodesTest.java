@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -81,8 +81,8 @@ class SecureNodesTest {
             Lock lock = Lock.key("payments", LEASE);
             try (Redlock a = set.open("a");
                     Redlock b = set.open("b")) {
-                Lease first = acquired(ask(a, lock, Duration.ofSeconds(5)));
-                CompletableFuture<Acquisition> waiting = ask(b, lock, Duration.ofSeconds(10));
+                Lease first = acquired(acquireAsync(a, lock, Duration.ofSeconds(5)));
+                CompletableFuture<Acquisition> waiting = acquireAsync(b, lock, Duration.ofSeconds(10));
                 Thread.sleep(500);
                 first.release();
                 assertThat(acquired(waiting).fencingToken()).isGreaterThan(first.fencingToken());
@@ -107,8 +107,8 @@ class SecureNodesTest {
     }
 
     private static void recordsArriveInHalves(NodeSet set, byte[] authority) throws Exception {
-        try (CutProxy proxy = new CutProxy(set.nodes().getFirst())) {
-            proxy.split();
+        try (FaultProxy proxy = new FaultProxy(set.nodes().getFirst())) {
+            proxy.fragmentData();
             assertThat(status(set, proxy.endpoint(), authority)).isInstanceOf(Reply.Admitted.class);
         }
     }
@@ -133,7 +133,7 @@ class SecureNodesTest {
     /** Such a waiter receives no notifications, but still polls. */
     @Test
     void userWithoutSubscribeRightsAcquiresLocksAndKeepsItsConnection() throws Exception {
-        try (RedisProcess server = RedisProcess.any()) {
+        try (RedisProcess server = RedisProcess.startAny()) {
             server.command("ACL SETUSER default -subscribe");
             NodeSet set = NodeSet.managed(
                     "plain", UUID.randomUUID().toString(), List.of(server.endpoint()), LEASE, false, Security.none());
@@ -141,8 +141,8 @@ class SecureNodesTest {
             Lock lock = Lock.key("payments", LEASE);
             try (Redlock a = set.open("a");
                     Redlock b = set.open("b")) {
-                Lease first = acquired(ask(a, lock, Duration.ofSeconds(5)));
-                CompletableFuture<Acquisition> waiting = ask(b, lock, Duration.ofSeconds(10));
+                Lease first = acquired(acquireAsync(a, lock, Duration.ofSeconds(5)));
+                CompletableFuture<Acquisition> waiting = acquireAsync(b, lock, Duration.ofSeconds(10));
                 Thread.sleep(500);
                 long connections = nextClientId(server);
                 first.release();

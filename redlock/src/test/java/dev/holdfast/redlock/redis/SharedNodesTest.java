@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.SharedRedis.OPERATOR;
 import static dev.holdfast.redlock.redis.SharedRedis.call;
@@ -59,7 +59,7 @@ class SharedNodesTest {
             byte[] functions = Files.readAllBytes(redis.folder.resolve("functions.rdb"));
             assertThat(redis.admin().admit(Set.of("a"))).containsExactly("a");
             try (Redlock client = redis.set("a").open("pod")) {
-                Lease lease = acquired(ask(client, LOCK, PATIENCE));
+                Lease lease = acquired(acquireAsync(client, LOCK, PATIENCE));
                 await().atMost(PATIENCE).until(() -> thirdOf(client) == State.VOTING);
 
                 redis.servers.get(2).restart();
@@ -91,7 +91,7 @@ class SharedNodesTest {
             redis.servers.getFirst().restart();
 
             try (Redlock client = redis.set("a").open("pod")) {
-                assertThat(acquired(ask(client, LOCK, PATIENCE)).isHeld()).isTrue();
+                assertThat(acquired(acquireAsync(client, LOCK, PATIENCE)).isHeld()).isTrue();
             }
         }
     }
@@ -127,7 +127,7 @@ class SharedNodesTest {
                     .containsExactly(new Outcome.Done<>(uids), new Outcome.Done<>(uids));
             assertThat(redis.admin().voting(uids).get(2)).isInstanceOf(Outcome.Failed.class);
             try (Redlock client = redis.set("a").open("pod")) {
-                Lease lease = acquired(ask(client, LOCK, PATIENCE));
+                Lease lease = acquired(acquireAsync(client, LOCK, PATIENCE));
                 redis.servers.get(2).start();
                 await().atMost(PATIENCE).until(() -> thirdOf(client) == State.VOTING);
                 assertThat(lease.isHeld()).isTrue();
@@ -151,7 +151,7 @@ class SharedNodesTest {
             assertThat(admin.configure(NO_FUNCTIONS, List.of(OPERATOR, both), 500))
                     .containsExactly(new Outcome.Done<>(0));
             try (Redlock client = redis.set("a").open("pod")) {
-                Lease lease = acquired(ask(client, LOCK, PATIENCE));
+                Lease lease = acquired(acquireAsync(client, LOCK, PATIENCE));
                 assertThat(call(thief, "GET", "holdfast:{a}:node")).isInstanceOf(byte[].class);
 
                 assertThat(admin.configure(NO_FUNCTIONS, List.of(OPERATOR, user("a")), 500))
@@ -290,8 +290,8 @@ class SharedNodesTest {
             redis.admin().admit(Set.of("a", "b"));
             try (Redlock a = redis.set("a").open("pod");
                     Redlock b = redis.set("b").open("pod")) {
-                acquired(ask(a, LOCK, PATIENCE));
-                acquired(ask(b, LOCK, PATIENCE));
+                acquired(acquireAsync(a, LOCK, PATIENCE));
+                acquired(acquireAsync(b, LOCK, PATIENCE));
             }
             assertThat(redis.admin().delete("a")).containsExactly(new Outcome.Done<>(3L));
             assertThat(redis.admin().delete("a")).containsExactly(new Outcome.Done<>(0L));

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static dev.holdfast.redlock.redis.SharedRedis.OPERATOR;
 import static dev.holdfast.redlock.redis.SharedRedis.user;
@@ -129,12 +129,12 @@ class SharedRedisScale {
                         .mapToObj(i -> Lock.named("lock-" + i, LEASE))
                         .toList();
                 List<CompletableFuture<Acquisition>> asked =
-                        locks.stream().map(lock -> ask(first, lock, PATIENCE)).toList();
+                        locks.stream().map(lock -> acquireAsync(first, lock, PATIENCE)).toList();
                 for (CompletableFuture<Acquisition> each : asked) {
                     acquired(each);
                 }
                 if (WAITING) {
-                    locks.forEach(lock -> ask(second, lock, Contender.FOREVER));
+                    locks.forEach(lock -> acquireAsync(second, lock, Contender.FOREVER));
                 }
             }
             print("%,d locks, %,d pods".formatted(NAMESPACES * LOCKS_EACH, clients.size()), redis);

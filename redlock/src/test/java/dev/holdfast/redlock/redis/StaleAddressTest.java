@@ -30,7 +30,7 @@ class StaleAddressTest {
 
     private final TestCertificates tls = TestCertificates.make();
     private final Endpoint secure = new Endpoint("127.0.0.1", FreePorts.pair());
-    private final RedisProcess server = RedisProcess.any(
+    private final RedisProcess server = RedisProcess.startAny(
             "--tls-port", Integer.toString(secure.port()),
             "--tls-cert-file", tls.certificate().toString(),
             "--tls-key-file", tls.key().toString(),
@@ -48,11 +48,11 @@ class StaleAddressTest {
     @ParameterizedTest
     @CsvSource({"closes, false", "closes, true", "hangs, false", "hangs, true", "speaks HTTP, false"})
     void aBrokenLoginLeadsToTheFallback(String fault, boolean usesTls) throws Exception {
-        try (CutProxy mesh = new CutProxy(usesTls ? secure : server.endpoint())) {
+        try (FaultProxy mesh = new FaultProxy(usesTls ? secure : server.endpoint())) {
             switch (fault) {
-                case "closes" -> mesh.answer(_ -> new byte[0]);
-                case "hangs" -> mesh.swallow();
-                default -> mesh.answer(_ -> "HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                case "closes" -> mesh.rewriteResponses(_ -> new byte[0]);
+                case "hangs" -> mesh.dropAllData();
+                default -> mesh.rewriteResponses(_ -> "HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
             }
 
             assertThat(info(mesh, usesTls ? trusting(tls) : Security.none())).contains("redis_version");
@@ -62,12 +62,12 @@ class StaleAddressTest {
 
     @Test
     void aRefusedPasswordOrCertificateDoesNot() throws Exception {
-        try (CutProxy mesh = new CutProxy(server.endpoint())) {
+        try (FaultProxy mesh = new FaultProxy(server.endpoint())) {
             Security wrong = new Security(() -> Optional.of(new Credentials("nobody", "wrong")), Optional.empty());
             assertThatThrownBy(() -> info(mesh, wrong)).hasMessageContaining("WRONGPASS");
             assertThat(lookups).containsExactly("127.0.0.1");
 
-            mesh.leadTo(secure);
+            mesh.routeTo(secure);
             assertThatThrownBy(() -> info(mesh, trusting(TestCertificates.make())))
                     .hasStackTraceContaining("PKIX");
             assertThat(lookups).containsExactly("127.0.0.1");
@@ -79,12 +79,12 @@ class StaleAddressTest {
         return new Security(Optional::empty, Optional.<Supplier<byte[]>>of(() -> pem));
     }
 
-    private String info(CutProxy mesh, Security security) {
+    private String info(FaultProxy mesh, Security security) {
         lookups.clear();
         NodeResolver.Dns dns = name -> {
             lookups.add(name);
             if (name.equals("fallback")) {
-                mesh.answer(UnaryOperator.identity());
+                mesh.rewriteResponses(UnaryOperator.identity());
                 mesh.heal();
             }
             return new InetAddress[] {InetAddress.getLoopbackAddress()};

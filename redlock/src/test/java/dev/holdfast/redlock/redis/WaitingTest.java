@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.redlock.redis.RedlockOnRedisTest.acquired;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -68,10 +68,10 @@ class WaitingTest {
                 .<LockNode>map(node -> new Counted(node, acquireRequests))
                 .toList();
         try (Redlock waiting = new Redlock(nodes, "waiting", LEASE, environment, RedlockObserver.NONE).start()) {
-            Lease first = acquired(ask(cluster.client("first"), lock, Duration.ofSeconds(5)));
+            Lease first = acquired(acquireAsync(cluster.client("first"), lock, Duration.ofSeconds(5)));
             BlockingQueue<Lease> winners = new LinkedBlockingQueue<>();
             for (int i = 0; i < WAITERS; i++) {
-                ask(waiting, lock, Duration.ofSeconds(50)).thenAccept(acquisition -> {
+                acquireAsync(waiting, lock, Duration.ofSeconds(50)).thenAccept(acquisition -> {
                     if (acquisition instanceof Acquisition.Acquired(var lease)) {
                         winners.add(lease);
                     }
@@ -104,14 +104,14 @@ class WaitingTest {
             Redlock waiting = calm.client("waiting");
             List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
             for (int i = 0; i < 3000; i++) {
-                asked.add(ask(waiting, Lock.key("held" + i % 3, lease), Duration.ofSeconds(40)));
+                asked.add(acquireAsync(waiting, Lock.key("held" + i % 3, lease), Duration.ofSeconds(40)));
             }
             for (int slot = 0; slot < 3; slot++) {
                 calm.server(slot).command("CLIENT KILL TYPE normal");
                 calm.server(slot).command("CLIENT KILL TYPE pubsub");
             }
 
-            Lease other = acquired(ask(waiting, Lock.named("payments", lease), Duration.ofSeconds(30)));
+            Lease other = acquired(acquireAsync(waiting, Lock.named("payments", lease), Duration.ofSeconds(30)));
 
             assertThat(other.isHeld()).isTrue();
             CompletableFuture.anyOf(asked.toArray(CompletableFuture[]::new)).get(30, TimeUnit.SECONDS);
@@ -124,15 +124,15 @@ class WaitingTest {
         Lock lock = new Lock("payments", LEASE, delay, Optional.empty(), true);
         Redlock vanishing = cluster.client("a");
         Redlock b = cluster.client("b");
-        acquired(ask(vanishing, lock, Duration.ofSeconds(5)));
+        acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
 
         long before = System.nanoTime();
-        Lease afterVanishing = acquired(ask(b, lock, Duration.ofSeconds(20)));
+        Lease afterVanishing = acquired(acquireAsync(b, lock, Duration.ofSeconds(20)));
         Duration waited = Duration.ofNanos(System.nanoTime() - before);
         afterVanishing.release().get(5, TimeUnit.SECONDS);
         long again = System.nanoTime();
-        acquired(ask(cluster.client("c"), lock, Duration.ofSeconds(20)));
+        acquired(acquireAsync(cluster.client("c"), lock, Duration.ofSeconds(20)));
         Duration waitedAfterRelease = Duration.ofNanos(System.nanoTime() - again);
 
         assertThat(waited).isGreaterThan(LEASE.plus(delay));
@@ -144,8 +144,8 @@ class WaitingTest {
     void lockDelayFollowsOnceAfterAnApplicationVanished() throws Exception {
         Duration delay = Duration.ofMillis(1500);
         Lock lock = new Lock("payments", LEASE, delay, Optional.empty(), true);
-        Lease vanished = acquired(ask(cluster.client("a"), lock, Duration.ofSeconds(5)));
-        CompletableFuture<Acquisition> waiting = ask(cluster.client("b"), lock, Duration.ofSeconds(20));
+        Lease vanished = acquired(acquireAsync(cluster.client("a"), lock, Duration.ofSeconds(5)));
+        CompletableFuture<Acquisition> waiting = acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(20));
 
         long released = System.nanoTime();
         vanished.release("", Departure.VANISHED);
@@ -153,7 +153,7 @@ class WaitingTest {
         Duration waited = Duration.ofNanos(System.nanoTime() - released);
         next.release();
         long again = System.nanoTime();
-        acquired(ask(cluster.client("c"), lock, Duration.ofSeconds(20)));
+        acquired(acquireAsync(cluster.client("c"), lock, Duration.ofSeconds(20)));
         Duration waitedAfterRelease = Duration.ofNanos(System.nanoTime() - again);
 
         assertThat(waited).isBetween(delay, delay.multipliedBy(2));
@@ -164,8 +164,8 @@ class WaitingTest {
     void lockDelayFollowsALostLeaseOfARunningProcess() throws Exception {
         Duration delay = Duration.ofMillis(1500);
         Lock lock = new Lock("payments", LEASE, delay, Optional.of(Duration.ofMillis(300)), true);
-        Lease lost = acquired(ask(cluster.client("a"), lock, Duration.ofSeconds(5)));
-        CompletableFuture<Acquisition> waiting = ask(cluster.client("b"), lock, Duration.ofSeconds(20));
+        Lease lost = acquired(acquireAsync(cluster.client("a"), lock, Duration.ofSeconds(5)));
+        CompletableFuture<Acquisition> waiting = acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(20));
 
         long lastHeld = System.nanoTime();
         for (long now = lastHeld; lost.isHeld(); now = System.nanoTime()) { // No caller releases it after maxHold.
@@ -182,7 +182,7 @@ class WaitingTest {
     void repeatedTriesWithoutWaitingTakeOverFromAVanishedHolder() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
         Redlock vanishing = cluster.client("a");
-        Lease before = acquired(ask(vanishing, lock, Duration.ofSeconds(5)));
+        Lease before = acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
         Redlock b = cluster.client("b");
         List<Duration> retryAfter = new ArrayList<>();
@@ -199,7 +199,7 @@ class WaitingTest {
     void waitShorterThanLockDelayStillAcquires() throws Exception {
         Lock lock = new Lock("payments", LEASE, Duration.ofMillis(1500), Optional.empty(), true);
         Redlock vanishing = cluster.client("a");
-        acquired(ask(vanishing, lock, Duration.ofSeconds(5)));
+        acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
         Redlock b = cluster.client("b");
 
@@ -211,7 +211,7 @@ class WaitingTest {
 
     private static @Nullable Lease tried(Redlock redlock, Lock lock, Duration wait, List<Duration> retryAfter)
             throws Exception {
-        return switch (ask(redlock, lock, wait).get(10, TimeUnit.SECONDS)) {
+        return switch (acquireAsync(redlock, lock, wait).get(10, TimeUnit.SECONDS)) {
             case Acquisition.Acquired(var lease) -> lease;
             case Acquisition.HeldByAnother held -> {
                 retryAfter.add(held.retryAfter());
@@ -228,11 +228,11 @@ class WaitingTest {
         Duration maxHold = Duration.ofMillis(700);
         Lock lock = new Lock("payments", LEASE, delay, Optional.of(maxHold), true);
         Redlock vanishing = cluster.client("a");
-        acquired(ask(vanishing, lock, Duration.ofSeconds(5)));
+        acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
         BlockingQueue<LeaseEvent> events = new LinkedBlockingQueue<>();
 
-        Lease lease = acquired(ask(cluster.client("b"), lock, Duration.ofSeconds(20), events::add));
+        Lease lease = acquired(acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(20), events::add));
         long acquired = System.nanoTime();
         LeaseEvent overdue = events.poll(5, TimeUnit.SECONDS);
         Duration held = Duration.ofNanos(System.nanoTime() - acquired);
@@ -249,7 +249,7 @@ class WaitingTest {
         try (Redlock redlock =
                 cluster.set().open("a", environment, RedlockObserver.NONE).start()) {
             for (int i = 0; i < 20; i++) {
-                acquired(ask(redlock, Lock.key("key" + i, LEASE), Duration.ofMinutes(5)))
+                acquired(acquireAsync(redlock, Lock.key("key" + i, LEASE), Duration.ofMinutes(5)))
                         .release()
                         .get(5, TimeUnit.SECONDS);
             }
@@ -309,11 +309,11 @@ class WaitingTest {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofMillis(700)), true);
         BlockingQueue<LeaseEvent> events = new LinkedBlockingQueue<>();
         Redlock a = cluster.client("a");
-        Lease lease = acquired(ask(a, lock, Duration.ofSeconds(5), events::add));
+        Lease lease = acquired(acquireAsync(a, lock, Duration.ofSeconds(5), events::add));
 
         LeaseEvent overdue = events.poll(5, TimeUnit.SECONDS);
         LeaseEvent.Ending ending = lease.ended().get(10, TimeUnit.SECONDS);
-        Lease next = acquired(ask(cluster.client("b"), lock, Duration.ofSeconds(10)));
+        Lease next = acquired(acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(10)));
 
         assertThat(overdue).isInstanceOf(LeaseEvent.Overdue.class);
         assertThat(ending).isEqualTo(LeaseEvent.Ending.OVERDUE);

@@ -12,7 +12,7 @@ public enum ElectionFault {
     CAMPAIGNS_BEFORE_RELEASE_ENDS,
     IGNORES_HAND_OVER;
 
-    ElectionState plant(Redlock redlock, Lock lock, ElectionDriver driver) {
+    ElectionState createWithFault(Redlock redlock, Lock lock, ElectionDriver driver) {
         return switch (this) {
             case NONE -> new ElectionState(redlock, lock, driver);
             case RELEASES_BEFORE_LISTENERS_END ->

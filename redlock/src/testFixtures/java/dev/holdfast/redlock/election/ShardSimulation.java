@@ -3,7 +3,7 @@ package dev.holdfast.redlock.election;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.VirtualNodes;
-import dev.holdfast.redlock.election.VirtualPod.Habit;
+import dev.holdfast.redlock.election.VirtualPod.NotificationMode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.IntSummaryStatistics;
@@ -19,13 +19,13 @@ final class ShardSimulation {
 
     static final Duration LEASE = Duration.ofSeconds(10);
 
-    static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
+    static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
     private static final Duration STEP = Duration.ofMillis(50);
 
     final VirtualNodes nodes;
 
     /** A deliberate mistake: pods skip {@link ShardKeeper#mayBegin}. */
-    boolean beginsWithoutAsking;
+    boolean skipsBeginCheck;
 
     /** The lease duration of pods that start from now on. */
     Duration lease = LEASE;
@@ -46,12 +46,12 @@ final class ShardSimulation {
     }
 
     /** A pod on a machine of its own, whose application asks from now on. */
-    VirtualPod start(String name, int count, Habit habit) {
-        return start(new ShardKeeper.Self(name, name, count), habit);
+    VirtualPod start(String name, int count, NotificationMode notificationMode) {
+        return start(new ShardKeeper.Self(name, name, count), notificationMode);
     }
 
-    VirtualPod start(ShardKeeper.Self self, Habit habit) {
-        VirtualPod pod = new VirtualPod(this, self, habit);
+    VirtualPod start(ShardKeeper.Self self, NotificationMode notificationMode) {
+        VirtualPod pod = new VirtualPod(this, self, notificationMode);
         pods.add(pod);
         pod.start();
         return pod;
@@ -65,7 +65,7 @@ final class ShardSimulation {
     }
 
     /** A random time. */
-    Duration millis(int from, int to) {
+    Duration randomMillis(int from, int to) {
         return Duration.ofMillis(nodes.random.nextInt(from, to + 1));
     }
 
@@ -76,31 +76,31 @@ final class ShardSimulation {
             assertThat(took)
                     .as(() -> "seed " + seed + ": time until " + what + "; " + running())
                     .isLessThan(atMost);
-            nodes.pass(STEP);
+            nodes.advance(STEP);
             took = took.plus(STEP);
         }
         return took;
     }
 
-    Duration awaitEven(Duration atMost) {
-        return await("all shards are owned, and even", atMost, this::isEven);
+    Duration awaitBalanced(Duration atMost) {
+        return await("all shards are owned, and even", atMost, this::isBalanced);
     }
 
     /** Whether the pods of one count hold all its shards, and differ by one at most. */
-    boolean isEven() {
+    boolean isBalanced() {
         int count = running().stream()
-                .filter(pod -> pod.held() > 0)
-                .mapToInt(pod -> pod.count())
+                .filter(pod -> pod.heldShardCount() > 0)
+                .mapToInt(pod -> pod.shardCount())
                 .findFirst()
                 .orElse(0);
         List<VirtualPod> sharing =
-                running().stream().filter(pod -> pod.count() == count).toList();
-        IntSummaryStatistics loads = sharing.stream().mapToInt(VirtualPod::held).summaryStatistics();
+                running().stream().filter(pod -> pod.shardCount() == count).toList();
+        IntSummaryStatistics loads = sharing.stream().mapToInt(VirtualPod::heldShardCount).summaryStatistics();
         return count > 0 && loads.getSum() == count && loads.getMax() - loads.getMin() <= 1;
     }
 
     /** Begins to count moves and gaps anew. */
-    void measure() {
+    void resetMeasurements() {
         moves = 0;
         longestGap = 0;
     }
@@ -119,7 +119,7 @@ final class ShardSimulation {
         check(pod.wantsMore, pod, shard, "although it wants no more");
         for (VirtualPod other : pods) {
             boolean works = other.workers.stream()
-                    .anyMatch(worker -> worker.count != 0 && worker.count != pod.count() && worker.mayWork());
+                    .anyMatch(worker -> worker.shardCount != 0 && worker.shardCount != pod.shardCount() && worker.mayWork());
             check(!works, pod, shard, "beside work under another count in " + other.self.pod());
             if (other != pod && shard < other.workers.size()) {
                 check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");

@@ -20,11 +20,11 @@ public final class VirtualElection implements ElectionDriver {
     private boolean hasBegun;
     private boolean isScheduled;
     private boolean isInInput;
-    private Duration lag = Duration.ZERO;
+    private Duration inputDelay = Duration.ZERO;
 
     public VirtualElection(Redlock redlock, Lock lock, Environment process, ElectionFault fault) {
         this.process = process;
-        this.state = fault.plant(redlock, lock, this);
+        this.state = fault.createWithFault(redlock, lock, this);
         this.election = new Election(state);
     }
 
@@ -40,8 +40,8 @@ public final class VirtualElection implements ElectionDriver {
     }
 
     /** From now on, each input waits for this time, as if the election's thread lacked CPU. */
-    public void lag(Duration time) {
-        lag = time;
+    public void setInputDelay(Duration time) {
+        inputDelay = time;
     }
 
     /** The lease of the present term, if it is still valid. */
@@ -76,7 +76,7 @@ public final class VirtualElection implements ElectionDriver {
     private void schedule() {
         if (hasBegun && !isScheduled && !inputs.isEmpty()) {
             isScheduled = true;
-            process.after(lag.toNanos(), () -> {
+            process.after(inputDelay.toNanos(), () -> {
                 isScheduled = false;
                 run(inputs.remove());
             });

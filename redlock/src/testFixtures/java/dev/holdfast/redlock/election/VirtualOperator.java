@@ -17,38 +17,38 @@ final class VirtualOperator {
     enum Step {
         ANNOUNCE,
         PAUSE,
-        BAR,
+        WRITE_MARKERS,
         CHANGE,
-        LIFT
+        REMOVE_MARKERS
     }
 
     private record Configuration(int version, int shards, int next, boolean suspend) {}
 
     /** Their sidecars ignore every change. */
-    final Set<VirtualPod> older = new HashSet<>();
+    final Set<VirtualPod> podsWithOldSidecar = new HashSet<>();
 
     /** They get no configuration, and the operator takes them for deleted. They may still reach the nodes. */
-    final Set<VirtualPod> unseen = new HashSet<>();
+    final Set<VirtualPod> podsWithoutUpdates = new HashSet<>();
 
     /** It dies once after each of these steps. */
-    final Set<Step> fatal = EnumSet.noneOf(Step.class);
+    final Set<Step> crashAfterSteps = EnumSet.noneOf(Step.class);
 
-    int wanted;
+    int desiredShards;
 
-    private final ShardSimulation run;
-    private final Map<VirtualPod, Configuration> read = new HashMap<>();
+    private final ShardSimulation simulation;
+    private final Map<VirtualPod, Configuration> configByPod = new HashMap<>();
     private Configuration stored;
-    private boolean isBarred;
+    private boolean hasPauseMarkers;
 
     // A death erases these.
-    private VirtualNodes.Bar bar;
-    private int secondsBarring;
+    private VirtualNodes.Pauser pauser;
+    private int secondsWritingMarkers;
 
     VirtualOperator(ShardSimulation run, int shards) {
-        this.run = run;
-        this.wanted = shards;
+        this.simulation = run;
+        this.desiredShards = shards;
         this.stored = new Configuration(0, shards, 0, false);
-        this.bar = run.nodes.new Bar(VirtualPod.LOCK);
+        this.pauser = run.nodes.new Pauser(VirtualPod.LOCK);
         reconcile();
         deliver();
     }
@@ -58,52 +58,52 @@ final class VirtualOperator {
     }
 
     private void reconcile() {
-        boolean dies = step().filter(fatal::remove).isPresent();
+        boolean dies = step().filter(crashAfterSteps::remove).isPresent();
         if (dies) {
-            bar = run.nodes.new Bar(VirtualPod.LOCK);
-            secondsBarring = 0;
+            pauser = simulation.nodes.new Pauser(VirtualPod.LOCK);
+            secondsWritingMarkers = 0;
         }
-        run.nodes.after((dies ? run.millis(1000, 30_000) : Duration.ofSeconds(1)).toNanos(), this::reconcile);
+        simulation.nodes.schedule((dies ? simulation.randomMillis(1000, 30_000) : Duration.ofSeconds(1)).toNanos(), this::reconcile);
     }
 
     private Optional<Step> step() {
-        int next = wanted == stored.shards ? 0 : wanted;
+        int next = desiredShards == stored.shards ? 0 : desiredShards;
         boolean pauses = next > 0
-                && run.running().stream()
-                        .allMatch(pod -> unseen.contains(pod) || (read.containsKey(pod) && read.get(pod).next == next));
+                && simulation.running().stream()
+                        .allMatch(pod -> podsWithoutUpdates.contains(pod) || (configByPod.containsKey(pod) && configByPod.get(pod).next == next));
         if (stored.next != next || stored.suspend != pauses) {
             stored = new Configuration(stored.version + 1, stored.shards, next, pauses);
             return Optional.of(pauses ? Step.PAUSE : Step.ANNOUNCE);
         }
         if (pauses) {
-            isBarred = true;
-            if (!bar.advance(++secondsBarring > 20)) {
-                return Optional.of(Step.BAR);
+            hasPauseMarkers = true;
+            if (!pauser.advance(++secondsWritingMarkers > 20)) {
+                return Optional.of(Step.WRITE_MARKERS);
             }
             stored = new Configuration(stored.version + 1, next, 0, false);
             return Optional.of(Step.CHANGE);
         }
-        if (!isBarred) {
+        if (!hasPauseMarkers) {
             return Optional.empty();
         }
-        bar.lift();
-        isBarred = false;
-        secondsBarring = 0;
-        return Optional.of(Step.LIFT);
+        pauser.lift();
+        hasPauseMarkers = false;
+        secondsWritingMarkers = 0;
+        return Optional.of(Step.REMOVE_MARKERS);
     }
 
     private void deliver() {
         Configuration now = stored;
-        for (VirtualPod pod : run.running()) {
-            if (!older.contains(pod) && !unseen.contains(pod) && run.nodes.random.nextBoolean()) {
+        for (VirtualPod pod : simulation.running()) {
+            if (!podsWithOldSidecar.contains(pod) && !podsWithoutUpdates.contains(pod) && simulation.nodes.random.nextBoolean()) {
                 pod.process.run(() -> {
-                    if (!now.equals(read.put(pod, now))) {
+                    if (!now.equals(configByPod.put(pod, now))) {
                         pod.shards.resize(now.shards);
                         pod.shards.suspend(now.suspend);
                     }
                 });
             }
         }
-        run.nodes.after(Duration.ofSeconds(1).toNanos(), this::deliver);
+        simulation.nodes.schedule(Duration.ofSeconds(1).toNanos(), this::deliver);
     }
 }

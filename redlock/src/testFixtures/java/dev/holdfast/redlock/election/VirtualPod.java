@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
 final class VirtualPod {
 
     /** How the application learns its shards. */
-    enum Habit {
+    enum NotificationMode {
         /** It follows the events, and resigns a leaving shard within 200 ms, as the Java client does. */
         FOLLOWS,
         /** It asks each second. A leaving shard stays until its last promise has run out. */
@@ -27,7 +27,7 @@ final class VirtualPod {
     final ShardKeeper.Self self;
     final VirtualNodes nodes;
     final VirtualProcess process;
-    final Habit habit;
+    final NotificationMode notificationMode;
     final long startedAt;
     final Shards shards;
     final List<VirtualWorker> workers = new ArrayList<>();
@@ -36,21 +36,21 @@ final class VirtualPod {
     boolean wantsMore = true;
 
     boolean isStopping;
-    long askedAt;
+    long lastRequestAt;
 
     private final ShardSimulation simulation;
     private final Redlock redlock;
     private boolean hangs;
 
-    VirtualPod(ShardSimulation simulation, ShardKeeper.Self self, Habit habit) {
+    VirtualPod(ShardSimulation simulation, ShardKeeper.Self self, NotificationMode notificationMode) {
         Lock lock = Lock.named(LOCK, simulation.lease);
         this.simulation = simulation;
         this.self = self;
-        this.habit = habit;
+        this.notificationMode = notificationMode;
         this.nodes = simulation.nodes;
         this.startedAt = nodes.now();
         this.process = new VirtualProcess(nodes);
-        this.redlock = nodes.client(self.pod(), ShardSimulation.LONGEST_LEASE, process);
+        this.redlock = nodes.client(self.pod(), ShardSimulation.MAX_LEASE_DURATION, process);
         this.shards = new Shards(
                 redlock,
                 lock,
@@ -62,16 +62,16 @@ final class VirtualPod {
     }
 
     /** The number of shards in force in this pod. */
-    int count() {
+    int shardCount() {
         return shards.elections().size();
     }
 
     void start() {
         shards.start();
-        if (simulation.beginsWithoutAsking) {
+        if (simulation.skipsBeginCheck) {
             shards.elections().forEach(election -> election.beginOnlyIf(_ -> true));
         }
-        if (habit == Habit.FOLLOWS) {
+        if (notificationMode == NotificationMode.FOLLOWS) {
             shards.follow();
         }
         eachSecond();
@@ -79,18 +79,18 @@ final class VirtualPod {
 
     private void eachSecond() {
         if (!hangs) {
-            if (habit == Habit.POLLS) {
-                ask(wantsMore);
+            if (notificationMode == NotificationMode.POLLS) {
+                requestShards(wantsMore);
             }
             workers.forEach(VirtualWorker::poll);
         }
         process.after(SECOND, this::eachSecond);
     }
 
-    void ask(boolean more) {
+    void requestShards(boolean more) {
         process.run(() -> {
             wantsMore = more;
-            askedAt = nodes.now();
+            lastRequestAt = nodes.now();
             shards.asked(more);
         });
     }
@@ -100,8 +100,8 @@ final class VirtualPod {
     }
 
     /** Only for an application that polls. */
-    void hang(boolean now) {
-        hangs = now;
+    void setHanging(boolean hanging) {
+        hangs = hanging;
     }
 
     /** The process ends when it has handed everything over. */
@@ -116,11 +116,11 @@ final class VirtualPod {
     }
 
     void kill() {
-        IntStream.range(0, count()).forEach(shard -> simulation.onLost(this, shard));
+        IntStream.range(0, shardCount()).forEach(shard -> simulation.onLost(this, shard));
         process.kill();
     }
 
-    int held() {
+    int heldShardCount() {
         return (int) shards.elections().stream()
                 .filter(shard -> process.isAlive()
                         && shard.lease().filter(Lease::isPromising).isPresent())
@@ -129,6 +129,6 @@ final class VirtualPod {
 
     @Override
     public String toString() {
-        return self.pod() + " has " + held() + " of " + count() + ", " + shards.participation();
+        return self.pod() + " has " + heldShardCount() + " of " + shardCount() + ", " + shards.participation();
     }
 }

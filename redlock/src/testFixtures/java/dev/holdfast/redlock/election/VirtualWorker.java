@@ -17,10 +17,10 @@ final class VirtualWorker {
     private long token;
 
     /** The number of shards under which it last began to work. */
-    int count;
+    int shardCount;
 
     /** Until when the application may work, by its last response. */
-    private long promisedUntil;
+    private long validUntil;
 
     /** Until when a listener still passes the end of an orderly term on. */
     private long listensUntil;
@@ -35,14 +35,14 @@ final class VirtualWorker {
 
     /** After its sidecar's death, the application may work for as long as was promised. */
     boolean mayWork() {
-        return pod.nodes.now() < Math.max(promisedUntil, listensUntil)
+        return pod.nodes.now() < Math.max(validUntil, listensUntil)
                 || (pod.process.isAlive() && election.lease().isPresent());
     }
 
     void poll() {
-        if (token != 0 && election.promise(ShardSimulation.LONGEST_LEASE) instanceof Leadership.Leading leading) {
-            promisedUntil =
-                    Math.max(promisedUntil, pod.nodes.now() + leading.validFor().toNanos());
+        if (token != 0 && election.promise(ShardSimulation.MAX_LEASE_DURATION) instanceof Leadership.Leading leading) {
+            validUntil =
+                    Math.max(validUntil, pod.nodes.now() + leading.validFor().toNanos());
         }
     }
 
@@ -50,17 +50,17 @@ final class VirtualWorker {
         switch (event) {
             case ElectionEvent.Acquired acquired -> {
                 token = acquired.fencingToken();
-                count = pod.count();
+                shardCount = pod.shardCount();
                 simulation.onAcquired(pod, shard, token);
                 poll();
             }
             case ElectionEvent.HandingOver leaving
-            when pod.habit == VirtualPod.Habit.FOLLOWS ->
-                pod.process.after(simulation.millis(0, 200).toNanos(), () -> resign(leaving.fencingToken()));
+            when pod.notificationMode == VirtualPod.NotificationMode.FOLLOWS ->
+                pod.process.after(simulation.randomMillis(0, 200).toNanos(), () -> resign(leaving.fencingToken()));
             case ElectionEvent.Lost lost -> {
                 token = 0;
                 simulation.onLost(pod, shard);
-                return passOn(lost);
+                return forwardLoss(lost);
             }
             default -> {}
         }
@@ -77,13 +77,13 @@ final class VirtualWorker {
     private void resign(long leaving) {
         if (token == leaving) {
             token = 0;
-            promisedUntil = 0;
+            validUntil = 0;
             election.resign(leaving, Optional.of(Duration.ZERO));
         }
     }
 
-    private CompletableFuture<?> passOn(ElectionEvent.Lost lost) {
-        long takes = simulation.millis(0, 5).toNanos();
+    private CompletableFuture<?> forwardLoss(ElectionEvent.Lost lost) {
+        long takes = simulation.randomMillis(0, 5).toNanos();
         listensUntil = lost.reason() == Reason.LOST ? 0 : pod.nodes.now() + takes;
         CompletableFuture<Void> passedOn = new CompletableFuture<>();
         pod.process.after(takes, () -> passedOn.complete(null));

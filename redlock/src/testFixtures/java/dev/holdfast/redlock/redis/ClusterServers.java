@@ -57,11 +57,11 @@ final class ClusterServers implements AutoCloseable {
 
     /** The set on the first three servers, as the first of these clusters has it. */
     NodeSet set(String... clusters) {
-        return on(List.of(0, 1, 2), clusters);
+        return setOn(List.of(0, 1, 2), clusters);
     }
 
     /** The set on these servers. */
-    NodeSet on(List<Integer> indexes, String... clusters) {
+    NodeSet setOn(List<Integer> indexes, String... clusters) {
         List<Endpoint> nodes =
                 indexes.stream().map(index -> server(index).endpoint()).toList();
         return new NodeSet("eu", uid, nodes, LEASE, durable, LOGIN).sharedBy(List.of(clusters));

@@ -16,11 +16,11 @@ import java.util.UUID;
 /** Real Redis servers that act as external nodes, behind addresses that a test can reroute, and their clients. */
 public final class ExternalServers implements AutoCloseable {
 
-    public static final Duration PATIENCE = Duration.ofSeconds(40);
+    public static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(40);
 
     private final Path executable;
     private final List<RedisProcess> servers = new ArrayList<>();
-    private final List<CutProxy> addresses = new ArrayList<>();
+    private final List<FaultProxy> addresses = new ArrayList<>();
     private final List<Redlock> clients = new ArrayList<>();
     private final NodeSet set;
 
@@ -32,9 +32,9 @@ public final class ExternalServers implements AutoCloseable {
     ExternalServers(Path executable, int nodes, Duration maxLease) throws IOException {
         this.executable = executable;
         for (int node = 0; node < nodes; node++) {
-            addresses.add(new CutProxy(newServer().endpoint()));
+            addresses.add(new FaultProxy(newServer().endpoint()));
         }
-        List<Endpoint> endpoints = addresses.stream().map(CutProxy::endpoint).toList();
+        List<Endpoint> endpoints = addresses.stream().map(FaultProxy::endpoint).toList();
         // The constructor of released programs.
         set = new NodeSet("test", UUID.randomUUID().toString(), endpoints, maxLease, false, Security.none());
     }
@@ -53,7 +53,7 @@ public final class ExternalServers implements AutoCloseable {
         return servers.get(node);
     }
 
-    public CutProxy address(int node) {
+    public FaultProxy address(int node) {
         return addresses.get(node);
     }
 
@@ -73,14 +73,14 @@ public final class ExternalServers implements AutoCloseable {
     }
 
     static void awaitAllVoting(Redlock client) {
-        await().atMost(PATIENCE)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(client::nodeStatus, all -> all.stream().allMatch(it -> it.state() == NodeStatus.State.VOTING));
     }
 
     @Override
     public void close() throws IOException {
         clients.forEach(Redlock::close);
-        for (CutProxy address : addresses) {
+        for (FaultProxy address : addresses) {
             address.close();
         }
         servers.forEach(RedisProcess::close);

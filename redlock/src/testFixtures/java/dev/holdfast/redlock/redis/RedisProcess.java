@@ -36,7 +36,7 @@ public final class RedisProcess implements AutoCloseable {
     }
 
     /** Starts an installed Redis or Valkey, or the bundled server if there is none. */
-    public static RedisProcess any(String... options) throws IOException {
+    public static RedisProcess startAny(String... options) throws IOException {
         return new RedisProcess(anyExecutable(), options);
     }
 

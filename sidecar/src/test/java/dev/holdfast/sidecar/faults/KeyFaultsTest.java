@@ -90,7 +90,7 @@ class KeyFaultsTest extends TwoSidecars {
     void hungNodeDelaysNeitherTheShutdownNorTheNextHolder() throws Exception {
         JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true,\"leaseDuration\":\"2s\"}"));
         CompletableFuture<HttpResponse<String>> waiter = waiterInB();
-        proxiesOfA.getFirst().swallow();
+        proxiesOfA.getFirst().dropAllData();
         a.signal("TERM");
         assertLarger(acquired(waiter), first);
         // If the release had waited for the node, the lease would have expired before.

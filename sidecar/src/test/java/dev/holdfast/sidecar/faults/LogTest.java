@@ -47,7 +47,7 @@ class LogTest {
     @BeforeEach
     void start() throws Exception {
         for (int slot = 0; slot < 3; slot++) {
-            nodes.add(RedisProcess.any("--requirepass", PASSWORD));
+            nodes.add(RedisProcess.startAny("--requirepass", PASSWORD));
         }
         Security security =
                 new Security(() -> Optional.of(new NodeSet.Credentials("default", PASSWORD)), Optional.empty());

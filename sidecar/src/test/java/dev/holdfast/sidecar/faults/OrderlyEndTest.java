@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
@@ -36,10 +36,10 @@ class OrderlyEndTest {
     @Test
     void keyThatIsGrantedDuringTheShutdownIsReleased() throws Exception {
         List<Endpoint> throughProxies = new ArrayList<>();
-        List<CutProxy> proxies = new ArrayList<>();
+        List<FaultProxy> proxies = new ArrayList<>();
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             for (Endpoint node : cluster.set().nodes()) {
-                proxies.add(new CutProxy(node));
+                proxies.add(new FaultProxy(node));
                 throughProxies.add(proxies.getLast().endpoint());
             }
             try (SidecarProcess sidecar =
@@ -64,7 +64,7 @@ class OrderlyEndTest {
             }
             assertThat(left).isEmpty();
         } finally {
-            for (CutProxy proxy : proxies) {
+            for (FaultProxy proxy : proxies) {
                 proxy.close();
             }
         }

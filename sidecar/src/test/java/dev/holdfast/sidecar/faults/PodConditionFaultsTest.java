@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
@@ -33,7 +33,7 @@ class PodConditionFaultsTest {
     private static final Duration PATIENCE = Duration.ofSeconds(40);
 
     private RedisCluster cluster;
-    private CutProxy apiServer;
+    private FaultProxy apiServer;
     private TestPod pod;
     private SidecarProcess sidecar;
 
@@ -41,7 +41,7 @@ class PodConditionFaultsTest {
     void start() throws Exception {
         TestApiServer server = TestApiServer.running();
         cluster = new RedisCluster(3, LEASE);
-        apiServer = new CutProxy(new Endpoint(server.host(), server.port()));
+        apiServer = new FaultProxy(new Endpoint(server.host(), server.port()));
         pod = new TestPod(server);
         sidecar = startSidecar();
     }
@@ -160,7 +160,7 @@ class PodConditionFaultsTest {
         List<Duration> took = new ArrayList<>();
         while (needsAnotherTry(took, bound)) {
             awaitCondition(held(awaitHeld()));
-            apiServer.swallow();
+            apiServer.dropAllData();
             for (int slot = 0; slot < 3; slot++) {
                 cluster.server(slot).freeze();
             }

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
@@ -42,7 +42,7 @@ class ReplacedSidecarTest {
 
     private RedisCluster cluster;
     private TestPod pod;
-    private CutProxy api;
+    private FaultProxy api;
     private final List<SidecarProcess> sidecars = new ArrayList<>();
 
     @TempDir
@@ -52,7 +52,7 @@ class ReplacedSidecarTest {
     void startNodesAndPod() throws Exception {
         cluster = new RedisCluster(3, PATIENCE);
         pod = new TestPod(TestApiServer.running());
-        api = new CutProxy(new NodeSet.Endpoint(
+        api = new FaultProxy(new NodeSet.Endpoint(
                 TestApiServer.running().host(), TestApiServer.running().port()));
     }
 

@@ -8,7 +8,7 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.FileDamage;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.http.EventReader;
@@ -47,7 +47,7 @@ class ResumeTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(40);
 
-    private final List<CutProxy> proxies = new ArrayList<>();
+    private final List<FaultProxy> proxies = new ArrayList<>();
     private final List<SidecarProcess> sidecars = new ArrayList<>();
     private RedisCluster cluster;
 
@@ -61,21 +61,21 @@ class ResumeTest {
     void startNodes() throws Exception {
         cluster = new RedisCluster(3, LEASE);
         for (Endpoint node : cluster.set().nodes()) {
-            proxies.add(new CutProxy(node));
+            proxies.add(new FaultProxy(node));
         }
     }
 
     @AfterEach
     void stop() throws Exception {
         sidecars.forEach(SidecarProcess::close);
-        for (CutProxy proxy : proxies) {
+        for (FaultProxy proxy : proxies) {
             proxy.close();
         }
         cluster.close();
     }
 
     private List<Endpoint> nodes() {
-        return proxies.stream().map(CutProxy::endpoint).toList();
+        return proxies.stream().map(FaultProxy::endpoint).toList();
     }
 
     private JsonObject leader(String lock) {
@@ -133,7 +133,7 @@ class ResumeTest {
             sidecar.kill();
         }
 
-        proxies.forEach(CutProxy::swallow); // The resumption must not need a node.
+        proxies.forEach(FaultProxy::dropAllData); // The resumption must not need a node.
         sidecar.startAgain();
 
         JsonObject first = firstAnswer(sidecar);
@@ -142,7 +142,7 @@ class ResumeTest {
         JsonObject after = answer(200, sidecar.leaseLater(key.getString("leaseId")));
         assertThat(after.getLong("validForMs")).isLessThan(before.getLong("validForMs"));
         assertThat(after.put("validForMs", 0)).isEqualTo(before.put("validForMs", 0));
-        proxies.forEach(CutProxy::heal);
+        proxies.forEach(FaultProxy::heal);
         assertThat(answer(200, sidecar.acquireLater("a%20b+c%2Fd", request)).getString("leaseId"))
                 .isEqualTo(key.getString("leaseId"));
         answer(410, sidecar.leaseLater(released));
@@ -192,10 +192,10 @@ class ResumeTest {
         SidecarProcess sidecar = start(LEASE, Map.of());
         awaitToken(sidecar);
         String id = answer(201, sidecar.acquireLater("job", "{}")).getString("leaseId");
-        proxies.forEach(CutProxy::swallow);
+        proxies.forEach(FaultProxy::dropAllData);
         answer(503, sidecar.send("DELETE", "/v1/leases/" + id + "?keepFor=1h", ""));
         sidecar.kill();
-        proxies.forEach(CutProxy::heal);
+        proxies.forEach(FaultProxy::heal);
         try (Redlock other = cluster.client("pod-b")) {
             Lock job = Lock.key("orders/job", LEASE);
             assertThat(other.inspect(job, 0).get()).isInstanceOf(Redlock.Inspection.HeldBy.class);
@@ -308,7 +308,7 @@ class ResumeTest {
         try (Redlock other = cluster.client("pod-b")) {
             tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE));
 
-            damage.inflict(file, copy);
+            damage.applyTo(file, copy);
 
             String later = answer(201, sidecar.acquireLater("later", "{}")).getString("leaseId");
             assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.AskingApplication.Turn;
@@ -40,7 +40,7 @@ class ShardFaultsTest {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private final List<AskingApplication> workers = new ArrayList<>();
-    private final List<CutProxy> proxies = new ArrayList<>();
+    private final List<FaultProxy> proxies = new ArrayList<>();
     private RedisCluster cluster;
 
     @TempDir
@@ -54,7 +54,7 @@ class ShardFaultsTest {
     @AfterEach
     void stopAndCheckThePromises() throws Exception {
         workers.forEach(AskingApplication::close);
-        for (CutProxy proxy : proxies) {
+        for (FaultProxy proxy : proxies) {
             proxy.close();
         }
         cluster.close();
@@ -147,10 +147,10 @@ class ShardFaultsTest {
     @Test
     void frozenAndCutOffSidecarsLoseTheirShardsAndGetOthersAfterTheirReturn() throws Exception {
         for (Endpoint node : cluster.set().nodes()) {
-            proxies.add(new CutProxy(node));
+            proxies.add(new FaultProxy(node));
         }
         AskingApplication a = start(
-                "pod-a", SHARDS, LEASE, proxies.stream().map(CutProxy::endpoint).toList());
+                "pod-a", SHARDS, LEASE, proxies.stream().map(FaultProxy::endpoint).toList());
         AskingApplication b = start("pod-b");
         awaitEven(a, b);
 
@@ -159,10 +159,10 @@ class ShardFaultsTest {
         a.sidecar.signal("CONT");
         awaitEven(a, b);
 
-        proxies.forEach(CutProxy::swallow);
+        proxies.forEach(FaultProxy::dropAllData);
         awaitEven(b);
         assertThat(a.sidecar.state().orElseThrow().getJsonArray("shards")).isEmpty();
-        proxies.forEach(CutProxy::heal);
+        proxies.forEach(FaultProxy::heal);
         awaitEven(a, b);
     }
 

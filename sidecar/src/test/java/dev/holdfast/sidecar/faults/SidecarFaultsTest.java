@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.CutProxy;
-import dev.holdfast.redlock.redis.InvalidAnswer;
+import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.redis.InvalidResponse;
 import dev.holdfast.sidecar.http.EventReader;
 import io.vertx.core.json.JsonObject;
 import java.net.Socket;
@@ -141,7 +141,7 @@ class SidecarFaultsTest extends TwoSidecars {
     @Test
     void holderThatIsCutOffStopsBeforeTheNextOneBegins() throws Exception {
         long token = tokenOfA();
-        proxiesOfA.forEach(CutProxy::swallow);
+        proxiesOfA.forEach(FaultProxy::dropAllData);
         CompletableFuture<JsonObject> successor = CompletableFuture.supplyAsync(() -> {
             try {
                 return b.await(PATIENCE, state -> state.getBoolean("held"));
@@ -156,7 +156,7 @@ class SidecarFaultsTest extends TwoSidecars {
             assertThat(bHolds && aHolds).isFalse();
         }
         assertThat(token(successor.get())).isGreaterThan(token);
-        proxiesOfA.forEach(CutProxy::heal);
+        proxiesOfA.forEach(FaultProxy::heal);
         a.await(PATIENCE, state -> holderIs(state, "pod-b"));
     }
 
@@ -180,15 +180,15 @@ class SidecarFaultsTest extends TwoSidecars {
     @Test
     void nodeWithInvalidAnswersChangesNothing() throws Exception {
         long token = tokenOfA();
-        for (InvalidAnswer answer : List.of(
-                InvalidAnswer.OK,
-                InvalidAnswer.TWO_GIGABYTES,
-                InvalidAnswer.ENDLESS_LINE,
-                InvalidAnswer.NESTED_WITHOUT_END,
-                InvalidAnswer.A_MILLION_ERRORS)) {
-            proxiesOfA.get(2).answer(answer);
+        for (InvalidResponse answer : List.of(
+                InvalidResponse.OK,
+                InvalidResponse.TWO_GIGABYTES,
+                InvalidResponse.ENDLESS_LINE,
+                InvalidResponse.NESTED_WITHOUT_END,
+                InvalidResponse.A_MILLION_ERRORS)) {
+            proxiesOfA.get(2).rewriteResponses(answer);
             a.await(PATIENCE, state -> state.getJsonObject("quorum").getInteger("reachable") == 2);
-            proxiesOfA.get(2).answer(UnaryOperator.identity());
+            proxiesOfA.get(2).rewriteResponses(UnaryOperator.identity());
             a.await(PATIENCE, state -> state.getJsonObject("quorum").getInteger("reachable") == 3);
             assertThat(tokenOfA()).as(answer.name()).isEqualTo(token);
         }
@@ -221,7 +221,7 @@ class SidecarFaultsTest extends TwoSidecars {
     void leaseSurvivesBrokenConnections() throws Exception {
         long token = tokenOfA();
         for (int i = 0; i < 5; i++) {
-            proxiesOfA.forEach(CutProxy::cut);
+            proxiesOfA.forEach(FaultProxy::closeConnections);
             Thread.sleep(LEASE.dividedBy(4).toMillis());
         }
         assertThat(tokenOfA()).isEqualTo(token);

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisProcess;
@@ -39,7 +39,7 @@ class TwoClustersTest {
     private static final String HERE = "/v1/locks/payments/here";
 
     private final List<AutoCloseable> opened = new ArrayList<>();
-    private final List<CutProxy> proxiesOfFra = new ArrayList<>();
+    private final List<FaultProxy> proxiesOfFra = new ArrayList<>();
     private Path directory;
     private SidecarProcess fra;
     private SidecarProcess dub;
@@ -50,10 +50,10 @@ class TwoClustersTest {
         directory = temporary;
         List<Endpoint> nodes = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            nodes.add(closedLater(RedisProcess.any()).endpoint());
-            proxiesOfFra.add(closedLater(new CutProxy(nodes.getLast())));
+            nodes.add(closedLater(RedisProcess.startAny()).endpoint());
+            proxiesOfFra.add(closedLater(new FaultProxy(nodes.getLast())));
         }
-        fra = sidecar("fra", proxiesOfFra.stream().map(CutProxy::endpoint).toList());
+        fra = sidecar("fra", proxiesOfFra.stream().map(FaultProxy::endpoint).toList());
         dub = sidecar("dub", nodes);
     }
 
@@ -170,7 +170,7 @@ class TwoClustersTest {
     }
 
     private void aClusterThatIsCutOffDoesNotKnow() throws Exception {
-        proxiesOfFra.forEach(CutProxy::swallow);
+        proxiesOfFra.forEach(FaultProxy::dropAllData);
 
         // The first answer must say so, although the election has not noticed yet.
         assertThat(json(503, fra.probe(HERE)).getBoolean("here")).isFalse();

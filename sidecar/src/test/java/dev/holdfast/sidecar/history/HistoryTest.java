@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.Terms;
@@ -66,7 +66,7 @@ class HistoryTest {
     void applicationsObserveNoBrokenRule() throws Exception {
         String seeds = System.getProperty(
                 "history.seeds",
-                Extent.of("1", "1," + ThreadLocalRandom.current().nextInt(1_000_000)));
+                SampleSize.of("1", "1," + ThreadLocalRandom.current().nextInt(1_000_000)));
         History history = new History();
         run(history, Stream.of(seeds.split(",")).mapToLong(Long::parseLong).toArray());
         List<Violation> violations = Checker.check(LOCKS, history.events());

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -159,7 +159,7 @@ class HoldStreamTest extends TwoPods {
                     .findAny()
                     .orElseThrow();
             Lock key = Lock.key("orders/ordered", ApiFixture.LEASE);
-            CompletableFuture<Acquisition> next = ask(pods.cluster.client("pod-c"), key, Duration.ofSeconds(20));
+            CompletableFuture<Acquisition> next = acquireAsync(pods.cluster.client("pod-c"), key, Duration.ofSeconds(20));
 
             // Each instance blocks another event loop.
             pods.vertx.deployVerticle(

@@ -33,7 +33,7 @@ class ConnectionFailuresTest {
 
     @Test
     void conditionSaysWhatTheEngineHasSeen() throws Exception {
-        try (RedisProcess server = RedisProcess.any("--requirepass", "right")) {
+        try (RedisProcess server = RedisProcess.startAny("--requirepass", "right")) {
             awaitFailure(new Endpoint("[no name]", 6379), "no such name");
             awaitFailure(server.endpoint(), "password refused");
             server.freeze();

@@ -7,7 +7,7 @@ import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.TestCertificates;
 import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
@@ -49,7 +49,7 @@ class PodConditionsOnApiServerTest {
 
     private final Vertx vertx = Vertx.vertx();
     private final SystemEnvironment system = new SystemEnvironment();
-    private CutProxy line;
+    private FaultProxy line;
     private TestPod pod;
     private PodConditions conditions;
     private volatile PodCondition condition =
@@ -58,7 +58,7 @@ class PodConditionsOnApiServerTest {
     @BeforeEach
     void prepare() throws IOException {
         TestApiServer server = TestApiServer.running();
-        line = new CutProxy(new Endpoint(server.host(), server.port()));
+        line = new FaultProxy(new Endpoint(server.host(), server.port()));
         pod = new TestPod(server);
         conditions =
                 PodConditions.of(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx, system, Clock.systemUTC());
@@ -118,7 +118,7 @@ class PodConditionsOnApiServerTest {
         conditions.start();
         awaitCondition("False/Campaigning/no pod holds it");
 
-        line.forget();
+        line.blackholeOpenConnections();
         become(holds(7));
 
         awaitCondition("True/Held/holds payments with fencing token 7");
@@ -212,13 +212,13 @@ class PodConditionsOnApiServerTest {
 
         CompletableFuture<?> isSilent = new CompletableFuture<>();
         CompletableFuture<byte[]> never = new CompletableFuture<>();
-        line.answer(_ -> {
+        line.rewriteResponses(_ -> {
             isSilent.complete(null);
             return never.join();
         });
         become(holds(7));
         isSilent.get(20, TimeUnit.SECONDS);
-        line.answer(real -> real); // On new connections. The other one stays silent.
+        line.rewriteResponses(real -> real); // On new connections. The other one stays silent.
         become(FOLLOWS);
 
         awaitCondition("False/Campaigning/follows pod b");

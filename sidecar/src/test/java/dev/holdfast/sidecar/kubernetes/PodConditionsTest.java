@@ -106,7 +106,7 @@ class PodConditionsTest {
         conditions.keep(election, () -> flags);
         election.start();
         election.supervise();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         conditions.start();
         PodCondition plain = pod.last();
         pod.answer(PATCHED);
@@ -135,15 +135,15 @@ class PodConditionsTest {
         Election election = electionOn(nodes);
         conditions.keep(election, () -> Set.of(Flag.ASKING));
         election.start();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
 
         var _ = election.handOver(Optional.of(Duration.ofMinutes(1)));
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         conditions.start();
         assertThat(pod.last().message()).isEqualTo("no pod holds it");
 
         pod.answer(PATCHED);
-        nodes.pass(Duration.ofMinutes(2));
+        nodes.advance(Duration.ofMinutes(2));
         assertThat(pod.last().message()).startsWith("asking, holds");
     }
 
@@ -181,7 +181,7 @@ class PodConditionsTest {
         Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
         Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
         election.start();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
 
         assertThat(PodCondition.of(election, Set.of(Flag.SUPERVISED, Flag.SHORT_OF_CPU))
                         .message())

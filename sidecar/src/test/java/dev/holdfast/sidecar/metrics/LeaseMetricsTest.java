@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.metrics;
 
-import static dev.holdfast.redlock.Asking.ask;
+import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -67,14 +67,14 @@ class LeaseMetricsTest {
 
     /** A contender that waits, because the lock is held. */
     private CompletableFuture<Acquisition> waiter(Lock lock) {
-        CompletableFuture<Acquisition> waiter = ask(redlock, lock, PATIENCE);
+        CompletableFuture<Acquisition> waiter = acquireAsync(redlock, lock, PATIENCE);
         await().until(() -> value("holdfast_lock_waiters", "lock", "payments") == 1);
         return waiter;
     }
 
     @Test
     void releaseCountsAsAHoldAndAsAHandover() throws Exception {
-        Lease first = acquired(ask(redlock, LOCK, Duration.ZERO));
+        Lease first = acquired(acquireAsync(redlock, LOCK, Duration.ZERO));
         CompletableFuture<Acquisition> second = waiter(LOCK);
         first.release();
         acquired(second);
@@ -95,7 +95,7 @@ class LeaseMetricsTest {
     @Test
     void vanishedHolderDoesNotCountAsAHandover() throws Exception {
         Redlock vanishing = cluster.client("pod-b");
-        acquired(ask(vanishing, LOCK, PATIENCE));
+        acquired(acquireAsync(vanishing, LOCK, PATIENCE));
         CompletableFuture<Acquisition> waiter = waiter(LOCK);
         vanishing.close();
         acquired(waiter);
@@ -106,8 +106,8 @@ class LeaseMetricsTest {
 
     @Test
     void refusalsAreCountedByReason() throws Exception {
-        acquired(ask(redlock, LOCK, Duration.ZERO));
-        ask(redlock, LOCK, Duration.ZERO).get(10, TimeUnit.SECONDS);
+        acquired(acquireAsync(redlock, LOCK, Duration.ZERO));
+        acquireAsync(redlock, LOCK, Duration.ZERO).get(10, TimeUnit.SECONDS);
         await().until(() -> acquisitions("held") == 1);
         // Two of three nodes are enough for the refusal, so the third one may answer later.
         await().until(() -> value("holdfast_node_answers_total", "node", "0", "answer", "held") > 0);
@@ -119,7 +119,7 @@ class LeaseMetricsTest {
         cluster.server(0).kill();
         cluster.server(2).kill();
         await().until(() -> Scraped.of(metrics.scrape()).value("holdfast_nodes", "state", "Unreachable") == 2);
-        ask(redlock, Lock.named("orders", LEASE), Duration.ZERO).get(10, TimeUnit.SECONDS);
+        acquireAsync(redlock, Lock.named("orders", LEASE), Duration.ZERO).get(10, TimeUnit.SECONDS);
         await().until(() -> value("holdfast_lock_acquisitions_total", "lock", "orders", "outcome", "no-quorum") == 1);
         assertThat(value("holdfast_node_answers_total", "node", "2", "answer", "unreachable"))
                 .isPositive();
@@ -130,7 +130,7 @@ class LeaseMetricsTest {
 
     @Test
     void renewalsAreCountedAndTimed() throws Exception {
-        Lease lease = acquired(ask(redlock, LOCK, Duration.ZERO));
+        Lease lease = acquired(acquireAsync(redlock, LOCK, Duration.ZERO));
         await().until(() -> value("holdfast_lock_renewals_total", "outcome", "renewed") >= 2);
         assertThat(value("holdfast_lock_renewal_duration_seconds_count"))
                 .isEqualTo(value("holdfast_lock_renewals_total", "outcome", "renewed"));
@@ -148,7 +148,7 @@ class LeaseMetricsTest {
     @Test
     void leaseBeyondMaxHoldIsCounted() throws Exception {
         Lock bounded = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofMillis(500)), true);
-        acquired(ask(redlock, bounded, Duration.ZERO)).ended().get(10, TimeUnit.SECONDS);
+        acquired(acquireAsync(redlock, bounded, Duration.ZERO)).ended().get(10, TimeUnit.SECONDS);
 
         await().until(() -> value("holdfast_lock_hold_duration_seconds_count") == 1);
         assertThat(ended("max-hold")).isOne();
@@ -157,8 +157,8 @@ class LeaseMetricsTest {
 
     @Test
     void keysShareTheSeriesOfTheirLock() throws Exception {
-        acquired(ask(redlock, Lock.key("payments/4711", LEASE), Duration.ZERO));
-        acquired(ask(redlock, Lock.key("payments/4712/x", LEASE), Duration.ZERO));
+        acquired(acquireAsync(redlock, Lock.key("payments/4711", LEASE), Duration.ZERO));
+        acquired(acquireAsync(redlock, Lock.key("payments/4712/x", LEASE), Duration.ZERO));
 
         await().until(() -> acquisitions("acquired") == 2);
         assertThat(metrics.scrape()).doesNotContain("payments/");

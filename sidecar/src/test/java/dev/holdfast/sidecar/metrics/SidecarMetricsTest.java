@@ -137,12 +137,12 @@ class SidecarMetricsTest {
                 new VirtualElection(redlock, Lock.named("payments", LEASE), process, ElectionFault.NONE).election;
         metrics.add(election);
         election.start();
-        nodes.pass(Duration.ofSeconds(1));
+        nodes.advance(Duration.ofSeconds(1));
         assertThat(value("holdfast_lock_held")).isOne();
 
         nodes.restart(0, Duration.ofMinutes(1));
         nodes.restart(1, Duration.ofMinutes(1));
-        nodes.pass(LEASE);
+        nodes.advance(LEASE);
 
         assertThat(lost("lost")).isOne();
         assertThat(lost("resigned")).isZero();

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.workers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Extent;
+import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.sidecar.workers.Workers.Kind;
 import java.util.Optional;
 import java.util.stream.LongStream;
@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class WorkerSimulationTest {
 
-    private static final int SCHEDULES = Integer.getInteger("simulation.schedules", Extent.of(40, 5_000));
+    private static final int SCHEDULES = Integer.getInteger("simulation.schedules", SampleSize.of(40, 5_000));
 
     @ParameterizedTest
     @EnumSource

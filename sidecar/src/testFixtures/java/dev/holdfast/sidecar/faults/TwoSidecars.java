@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.faults;
 
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
@@ -21,7 +21,7 @@ abstract class TwoSidecars {
     static final Duration LEASE = Duration.ofSeconds(4);
     static final Duration PATIENCE = Duration.ofSeconds(40);
 
-    final List<CutProxy> proxiesOfA = new ArrayList<>();
+    final List<FaultProxy> proxiesOfA = new ArrayList<>();
     RedisCluster cluster;
     SidecarProcess a;
     SidecarProcess b;
@@ -31,7 +31,7 @@ abstract class TwoSidecars {
         cluster = new RedisCluster(3, LEASE);
         List<Endpoint> throughProxies = new ArrayList<>();
         for (Endpoint node : cluster.set().nodes()) {
-            CutProxy proxy = new CutProxy(node);
+            FaultProxy proxy = new FaultProxy(node);
             proxiesOfA.add(proxy);
             throughProxies.add(proxy.endpoint());
         }
@@ -46,7 +46,7 @@ abstract class TwoSidecars {
     final void stop() throws Exception {
         a.close();
         b.close();
-        for (CutProxy proxy : proxiesOfA) {
+        for (FaultProxy proxy : proxiesOfA) {
             proxy.close();
         }
         cluster.close();

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.history;
 
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.redlock.redis.RedisProcess;
 import dev.holdfast.sidecar.history.History.Disturbance;
@@ -65,9 +65,9 @@ final class Nemesis {
                     Effect.NONE,
                     pod -> pod.sidecar().throttle(Duration.ofMillis(90)),
                     pod -> pod.sidecar().unthrottle()),
-            new Operation<>("cut links", Effect.VANISHED, pod -> pod.links.forEach(CutProxy::swallow), Nemesis::heal),
+            new Operation<>("cut links", Effect.VANISHED, pod -> pod.links.forEach(FaultProxy::dropAllData), Nemesis::heal),
             new Operation<>(
-                    "one cut link", Effect.NONE, pod -> pod.links.getFirst().swallow(), Nemesis::heal),
+                    "one cut link", Effect.NONE, pod -> pod.links.getFirst().dropAllData(), Nemesis::heal),
             new Operation<>("broken connections", Effect.NONE, Nemesis::heal, _ -> {}));
 
     private final List<Operation<RedisProcess>> nodeFaults = List.of(
@@ -239,7 +239,7 @@ final class Nemesis {
     }
 
     private static void heal(Pod pod) {
-        pod.links.forEach(CutProxy::heal);
+        pod.links.forEach(FaultProxy::heal);
     }
 
     private static void annotate(Pod pod) throws IOException, InterruptedException {

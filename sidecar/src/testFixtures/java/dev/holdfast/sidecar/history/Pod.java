@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.history;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.sidecar.faults.SidecarProcess;
@@ -32,7 +32,7 @@ final class Pod implements AutoCloseable {
     static final String TEAM = "team";
 
     /** The sidecar's links to the nodes, in order. */
-    final List<CutProxy> links = new ArrayList<>();
+    final List<FaultProxy> links = new ArrayList<>();
 
     final String name;
 
@@ -52,7 +52,7 @@ final class Pod implements AutoCloseable {
         this.ofLongLeases = ofLongLeases;
         this.directory = directory;
         for (Endpoint node : set.nodes()) {
-            links.add(new CutProxy(node));
+            links.add(new FaultProxy(node));
         }
         application = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         application.createContext("/", call -> {
@@ -91,7 +91,7 @@ final class Pod implements AutoCloseable {
     }
 
     private List<Endpoint> throughLinks() {
-        return links.stream().map(CutProxy::endpoint).toList();
+        return links.stream().map(FaultProxy::endpoint).toList();
     }
 
     private SidecarProcess launch() throws IOException {
@@ -161,7 +161,7 @@ final class Pod implements AutoCloseable {
     public void close() throws IOException {
         sidecar.close();
         application.stop(0);
-        for (CutProxy link : links) {
+        for (FaultProxy link : links) {
             link.close();
         }
     }

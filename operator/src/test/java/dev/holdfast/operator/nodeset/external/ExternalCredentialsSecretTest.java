@@ -34,7 +34,7 @@ class ExternalCredentialsSecretTest {
     private final RedisNodeClient nodes = new RedisNodeClient();
 
     ExternalCredentialsSecretTest() throws IOException {
-        server = RedisProcess.any("--requirepass", "right");
+        server = RedisProcess.startAny("--requirepass", "right");
         set = Serialization.unmarshal("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet

@@ -218,7 +218,7 @@ class RedisNodeClientTest {
             nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), Credentials.NONE);
 
             servers.address(0)
-                    .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
+                    .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
             NodeClient.InspectionResult found = nodes.inspect(set, Credentials.NONE);
             Node several = found.nodes().getFirst();
             assertThat(found.failureCauses()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);

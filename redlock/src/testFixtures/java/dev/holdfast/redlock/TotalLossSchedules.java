@@ -13,26 +13,26 @@ import org.jspecify.annotations.Nullable;
  * admits the nodes early after the first loss, and a sidecar admits them after the second. Only wall clocks order the
  * three fencing tokens.
  */
-final class TotalLosses {
+final class TotalLossSchedules {
 
-    private static final Duration LONGEST = Duration.ofSeconds(60);
+    private static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
     private static final Lock LOCK = Lock.named("a", Duration.ofSeconds(10));
 
     /** For each rule, how far the first holder's wall clock is ahead. */
-    private static final Map<String, Duration> BY_RULE = Map.of(
+    private static final Map<String, Duration> CLOCK_SKEW_BY_RULE = Map.of(
             "the floor leads by the skipped quarantine",
             Duration.ofSeconds(59),
             "the floor leads by no more",
             Duration.ZERO);
 
-    private TotalLosses() {}
+    private TotalLossSchedules() {}
 
     static boolean has(String rule) {
-        return BY_RULE.containsKey(rule);
+        return CLOCK_SKEW_BY_RULE.containsKey(rule);
     }
 
     static @Nullable String run(String rule, SafetyRules rules) {
-        return run(rules, Objects.requireNonNull(BY_RULE.get(rule)), Duration.ZERO);
+        return run(rules, Objects.requireNonNull(CLOCK_SKEW_BY_RULE.get(rule)), Duration.ZERO);
     }
 
     /** Returns the violation, or null. */
@@ -45,19 +45,19 @@ final class TotalLosses {
             pod.advanceWallClock(loss == 0 ? holderAhead : Duration.ZERO);
             if (loss == 1) {
                 operator.advanceWallClock(operatorAhead);
-                nodes.operator(LONGEST, LOCK.leaseDuration(), operator, rules);
+                nodes.operator(MAX_LEASE_DURATION, LOCK.leaseDuration(), operator, rules);
             }
             List<Acquisition> results = new ArrayList<>();
-            nodes.engine("pod", LONGEST, pod, rules)
+            nodes.engine("pod", MAX_LEASE_DURATION, pod, rules)
                     .start()
                     .contend(LOCK, Contender.FOREVER, results::add)
                     .start();
             while (results.isEmpty()) {
-                nodes.pass(Duration.ofMillis(100));
+                nodes.advance(Duration.ofMillis(100));
             }
             long token = ((Acquisition.Acquired) results.getFirst()).lease().fencingToken();
             if (token <= last) {
-                return Invariant.I4.brokenBy("the token fell after loss " + loss);
+                return Invariant.I4.describeViolation("the token fell after loss " + loss);
             }
             last = token;
             pod.kill();

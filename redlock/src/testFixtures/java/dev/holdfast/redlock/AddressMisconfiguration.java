@@ -1,7 +1,7 @@
 package dev.holdfast.redlock;
 
 /** A misconfiguration of the addresses of external Redis nodes, which the simulation injects. */
-enum Mistake {
+enum AddressMisconfiguration {
     NONE,
     /** In one cluster, one address leads to another server for every second host. */
     ONE_DIFFERS,
@@ -17,7 +17,7 @@ enum Mistake {
     REPLICA;
 
     /** Nothing can show these two mistakes on a single node, because the servers have no other node in common. */
-    int fewestNodes() {
+    int minNodes() {
         return this == ONE_DIFFERS || this == ONE_NAME_MOVES ? 3 : 1;
     }
 }

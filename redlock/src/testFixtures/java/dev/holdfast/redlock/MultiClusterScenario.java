@@ -4,7 +4,7 @@ package dev.holdfast.redlock;
  * A simulation scenario for two clusters that share external Redis nodes. Where their settings differ, cluster a is the
  * misconfigured one.
  */
-enum ClusterScene {
+enum MultiClusterScenario {
     /** Both have the same settings, and only the usual faults. */
     ALIKE,
     /** A whole cluster is cut off or lost, with its node, and returns. */
@@ -21,7 +21,7 @@ enum ClusterScene {
     OTHER_NUMBER;
 
     /** Whether the clusters differ in a setting that a running process cannot change. */
-    boolean isMistake() {
+    boolean isMisconfiguration() {
         return this == OTHER_ORDER || this == OTHER_MAX_LEASE || this == OTHER_NUMBER;
     }
 }

@@ -1,22 +1,22 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.ExternalNode.Voter;
-import dev.holdfast.redlock.Settings.Focus;
-import dev.holdfast.redlock.Settings.Memory;
+import dev.holdfast.redlock.Settings.FaultFocus;
+import dev.holdfast.redlock.Settings.DataLoss;
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 
 /** Injects random faults into a simulation, one after another, until its fault-free final phase begins. */
-final class Faults {
+final class FaultInjector {
 
     private final Simulation simulation;
     private final Settings settings;
     private final SimRandom random;
     private final long lease;
 
-    Faults(Simulation simulation) {
+    FaultInjector(Simulation simulation) {
         this.simulation = simulation;
         this.settings = simulation.settings;
         this.random = simulation.random;
@@ -25,24 +25,24 @@ final class Faults {
 
     void start() {
         setClocks();
-        if (settings.faultEvery > 0) {
-            next();
+        if (settings.faultInterval > 0) {
+            scheduleNextFault();
         }
     }
 
-    private void next() {
-        simulation.at(simulation.now + (long) (settings.faultEvery * (0.2 + 1.6 * random.nextDouble())), () -> {
-            if (!simulation.calm) {
-                fault();
-                next();
+    private void scheduleNextFault() {
+        simulation.scheduleAt(simulation.now + (long) (settings.faultInterval * (0.2 + 1.6 * random.nextDouble())), () -> {
+            if (!simulation.faultsEnded) {
+                injectRandomFault();
+                scheduleNextFault();
             }
         });
     }
 
-    private void fault() {
+    private void injectRandomFault() {
         SimNode node = simulation.nodes[(int) random.below(settings.nodes)];
         SimHost host = simulation.hosts[(int) random.below(settings.clients)];
-        int kind = (int) random.below(settings.focus == Focus.EVERYTHING ? 14 : 20);
+        int kind = (int) random.below(settings.focus == FaultFocus.EVERYTHING ? 14 : 20);
         if (kind >= 14) {
             kind = switch (settings.focus) {
                 case RESTARTS -> (int) random.below(5);
@@ -64,20 +64,20 @@ final class Faults {
             case 7 -> cutHost(host);
             case 8 -> cutNode(node);
             case 9 -> crash(host);
-            case 10 -> slew(host);
-            case 11 -> wall(host);
-            case 12 -> jump(node);
+            case 10 -> changeClockRates(host);
+            case 11 -> stepWallClock(host);
+            case 12 -> jumpNodeClock(node);
             default -> crash(host);
         }
     }
 
-    private long until(Count count, long longest) {
+    private long until(Count count, long maxDuration) {
         simulation.statistics.add(count);
-        return simulation.now + random.below(longest);
+        return simulation.now + random.below(maxDuration);
     }
 
     private void pause(SimNode node) {
-        if (settings.stalls) {
+        if (settings.hasStalls) {
             stall(random.below(3 * lease));
         } else {
             node.pausedUntil = until(Count.NODE_PAUSES, 2 * lease);
@@ -108,7 +108,7 @@ final class Faults {
         boolean to = random.percent(70);
         boolean from = !to || random.percent(50);
         heal(host);
-        int most = settings.focus == Focus.MINORITIES ? settings.nodes / 2 : settings.nodes;
+        int most = settings.focus == FaultFocus.MINORITIES ? settings.nodes / 2 : settings.nodes;
         for (int slot = 0; slot < settings.nodes && most > 0; slot++) {
             int other = (slot + host.index) % settings.nodes;
             if (random.nextBoolean()) {
@@ -117,8 +117,8 @@ final class Faults {
                 most--;
             }
         }
-        long end = until(Count.CUTS, settings.focus == Focus.MINORITIES ? 20 * lease : settings.longDelay);
-        simulation.at(end, () -> heal(host));
+        long end = until(Count.CUTS, settings.focus == FaultFocus.MINORITIES ? 20 * lease : settings.longDelay);
+        simulation.scheduleAt(end, () -> heal(host));
     }
 
     private static void heal(SimHost host) {
@@ -131,10 +131,10 @@ final class Faults {
      * protocol.
      */
     void onSending(SimHost host) {
-        if (!simulation.calm && random.percent(settings.stepFaults)) {
+        if (!simulation.faultsEnded && random.percent(settings.stepFaultPercent)) {
             boolean dies = random.percent(20);
-            simulation.at(simulation.now + random.below(3 * settings.baseDelay), () -> {
-                if (simulation.calm || !host.alive) {
+            simulation.scheduleAt(simulation.now + random.below(3 * settings.baseDelay), () -> {
+                if (simulation.faultsEnded || !host.alive) {
                     return;
                 }
                 if (dies) {
@@ -148,10 +148,10 @@ final class Faults {
 
     /** A process that saves its leases often dies while it holds one, or right after it has resumed or released one. */
     void mayCrashWithin(SimHost host, long nanos, double percent) {
-        if (settings.resumes && settings.faultEvery > 0 && random.percent(percent)) {
-            int boot = host.boot;
-            simulation.at(simulation.now + random.below(nanos + 1), () -> {
-                if (!simulation.calm && host.boot == boot) {
+        if (settings.resumesLeases && settings.faultInterval > 0 && random.percent(percent)) {
+            int boot = host.processNumber;
+            simulation.scheduleAt(simulation.now + random.below(nanos + 1), () -> {
+                if (!simulation.faultsEnded && host.processNumber == boot) {
                     host.crash();
                 }
             });
@@ -168,7 +168,7 @@ final class Faults {
             }
         }
         long end = until(Count.CUTS, random.percent(10) ? 14 * lease : settings.longDelay);
-        simulation.at(end, () -> {
+        simulation.scheduleAt(end, () -> {
             for (SimHost host : simulation.hosts) {
                 host.cutTo[node.slot] = false;
                 host.cutFrom[node.slot] = false;
@@ -179,12 +179,12 @@ final class Faults {
     // ------ memory
 
     /** Whether this node may lose its memory now. The settings say how many other nodes must still be admitted. */
-    private boolean mayForget(SimNode node) {
+    private boolean mayLoseData(SimNode node) {
         int others = 0;
         for (SimNode other : simulation.nodes) {
             others += other != node && other.state.isAdmitted() ? 1 : 0;
         }
-        return switch (settings.memory) {
+        return switch (settings.dataLoss) {
             case KEPT -> false;
             case SOME_LOST -> others >= votersNeeded();
             case ALL_LOST -> true;
@@ -198,7 +198,7 @@ final class Faults {
 
     /**
      * The votes of an external server do not count while another voter has missed its admission. So a loss that {@link
-     * #mayForget} allows can still leave too few votes, and the set must then start again.
+     * #mayLoseData} allows can still leave too few votes, and the set must then start again.
      */
     private void beforeLoss(SimNode node) {
         List<Voter> voters = Arrays.stream(simulation.nodes)
@@ -223,28 +223,28 @@ final class Faults {
 
     /** @param nanos for how long the node is down */
     void restart(SimNode node, LongSupplier nanos) {
-        if (!node.up) {
+        if (!node.isUp) {
             return;
         }
         if (node.durableStorage && node.state.isDurable()) {
             node.restartWithData();
-        } else if (mayForget(node)) {
+        } else if (mayLoseData(node)) {
             beforeLoss(node);
-            node.restartForgetful();
+            node.restartWithDataLoss();
         } else {
             return;
         }
-        node.up = false;
-        simulation.at(simulation.now + nanos.getAsLong(), () -> node.up = true);
+        node.isUp = false;
+        simulation.scheduleAt(simulation.now + nanos.getAsLong(), () -> node.isUp = true);
     }
 
     private void wipe(SimNode node) {
-        if (node.up && mayForget(node)) {
+        if (node.isUp && mayLoseData(node)) {
             beforeLoss(node);
             node.wipe();
             if (random.percent(40)) {
-                simulation.at(simulation.now + random.below(3 * lease), () -> {
-                    if (!simulation.calm && mayForget(node)) {
+                simulation.scheduleAt(simulation.now + random.below(3 * lease), () -> {
+                    if (!simulation.faultsEnded && mayLoseData(node)) {
                         beforeLoss(node);
                         node.wipe();
                     }
@@ -254,10 +254,10 @@ final class Faults {
     }
 
     private void loseSeveral() {
-        if (settings.memory == Memory.ALL_LOST && random.percent(50)) {
+        if (settings.dataLoss == DataLoss.ALL_LOST && random.percent(50)) {
             for (SimNode node : simulation.nodes) {
                 if (random.percent(75)) {
-                    node.restartForgetful();
+                    node.restartWithDataLoss();
                 }
             }
         }
@@ -267,36 +267,36 @@ final class Faults {
 
     private void setClocks() {
         for (SimHost host : simulation.hosts) {
-            double rate = rate();
+            double rate = randomClockRate();
             for (int clock = 0; clock < 3; clock++) {
                 host.clock.setRate(clock, rate, 0);
             }
             if (settings.slewedClocks) {
-                slew(host);
+                changeClockRates(host);
             }
-            wall(host);
+            stepWallClock(host);
         }
     }
 
     /** A random rate within the allowed drift, often exactly at its limit. */
-    private double rate() {
+    private double randomClockRate() {
         return 1 + settings.drift * (random.percent(40) ? random.oneOf(-1.0, 1.0) : 2 * random.nextDouble() - 1);
     }
 
     /** Changes the rates of a host's clocks. Only the boot-time clock must stay within the allowed drift. */
-    private void slew(SimHost host) {
+    private void changeClockRates(SimHost host) {
         if (settings.slewedClocks && !host.isPaused()) {
             simulation.statistics.add(Count.CLOCK_FAULTS);
-            host.clock.setRate(SimClock.BOOTTIME, rate(), simulation.now);
+            host.clock.setRate(SimClock.BOOTTIME, randomClockRate(), simulation.now);
             host.clock.setRate(SimClock.MONOTONIC, 0.85 + 0.3 * random.nextDouble(), simulation.now);
             host.clock.setRate(SimClock.RAW, random.percent(50) ? 1 : 0.9 + 0.2 * random.nextDouble(), simulation.now);
         }
     }
 
-    private void wall(SimHost host) {
-        if (!settings.wrongWalls) {
+    private void stepWallClock(SimHost host) {
+        if (!settings.wrongWallClocks) {
             if (simulation.now == 0) {
-                host.clock.setWall(random.below((long) (settings.wallsWithin() * 0.9)) / 1000);
+                host.clock.setWall(random.below((long) (settings.maxWallClockSkew() * 0.9)) / 1000);
             }
             return;
         }
@@ -312,10 +312,10 @@ final class Faults {
      * Makes a node's wall clock jump. A jump that expires the entry of a live lease would exceed the documented limit
      * of the protocol.
      */
-    private void jump(SimNode node) {
+    private void jumpNodeClock(SimNode node) {
         if (settings.nodeClockJumps && simulation.now - node.jumpedAt > 2 * lease) {
             simulation.statistics.add(Count.CLOCK_FAULTS);
-            node.jump((random.nextBoolean() ? 1 : -1) * random.below(15 * lease / 1_000_000));
+            node.jumpClock((random.nextBoolean() ? 1 : -1) * random.below(15 * lease / 1_000_000));
         }
     }
 
@@ -326,7 +326,7 @@ final class Faults {
             host.endPause();
         }
         for (SimNode node : simulation.nodes) {
-            node.up = true;
+            node.isUp = true;
             node.pausedUntil = simulation.now;
             node.keepsRequests = false;
         }

@@ -5,16 +5,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** Acquires locks asynchronously, so that the test does not block. */
-public final class Asking {
+public final class AsyncAcquire {
 
-    private Asking() {}
+    private AsyncAcquire() {}
 
-    public static CompletableFuture<Acquisition> ask(Redlock redlock, Lock lock, Duration wait) {
-        return ask(redlock, lock, wait, _ -> {});
+    public static CompletableFuture<Acquisition> acquireAsync(Redlock redlock, Lock lock, Duration wait) {
+        return acquireAsync(redlock, lock, wait, _ -> {});
     }
 
     /** If the caller cancels the future, the contender withdraws. */
-    public static CompletableFuture<Acquisition> ask(
+    public static CompletableFuture<Acquisition> acquireAsync(
             Redlock redlock, Lock lock, Duration wait, Consumer<LeaseEvent> events) {
         CompletableFuture<Acquisition> result = new CompletableFuture<>();
         Contender contender = redlock.contend(lock, wait, new Contender.Listener() {

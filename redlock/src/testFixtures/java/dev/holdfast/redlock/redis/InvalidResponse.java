@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import java.util.function.UnaryOperator;
 
 /** Malformed or unexpected responses that no real Redis node sends. */
-public enum InvalidAnswer implements UnaryOperator<byte[]> {
+public enum InvalidResponse implements UnaryOperator<byte[]> {
     NOTHING(""),
     ANOTHER_PROTOCOL("HTTP/1.1 400 Bad Request\r\n\r\n"),
     OK("+OK\r\n"),
@@ -36,7 +36,7 @@ public enum InvalidAnswer implements UnaryOperator<byte[]> {
 
     private final String text;
 
-    InvalidAnswer(String text) {
+    InvalidResponse(String text) {
         this.text = text;
     }
 

@@ -18,19 +18,19 @@ import java.util.function.UnaryOperator;
  * A fault-injecting TCP proxy between a client and a server. It can drop or delay data, close connections, or replace
  * the server's responses.
  */
-public final class CutProxy implements AutoCloseable {
+public final class FaultProxy implements AutoCloseable {
 
     private volatile ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     private volatile List<Endpoint> targets;
     private final AtomicInteger connections = new AtomicInteger();
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
-    private final Set<Socket> forgotten = ConcurrentHashMap.newKeySet();
-    private volatile boolean swallowing;
-    private volatile boolean splitting;
+    private final Set<Socket> blackholed = ConcurrentHashMap.newKeySet();
+    private volatile boolean isDroppingData;
+    private volatile boolean isFragmenting;
     private volatile long delayMillis;
-    private volatile UnaryOperator<byte[]> answer = real -> real;
+    private volatile UnaryOperator<byte[]> responseRewriter = real -> real;
 
-    public CutProxy(Endpoint target) throws IOException {
+    public FaultProxy(Endpoint target) throws IOException {
         this.targets = List.of(target);
         accept(server);
     }
@@ -40,38 +40,38 @@ public final class CutProxy implements AutoCloseable {
     }
 
     /** New connections lead to these servers in turn, as after a change in DNS. Open connections stay as they are. */
-    public void leadTo(Endpoint... servers) {
+    public void routeTo(Endpoint... servers) {
         targets = List.of(servers);
     }
 
     /** Drops all data from now on, but keeps connections open, like a network partition. */
-    public void swallow() {
-        swallowing = true;
+    public void dropAllData() {
+        isDroppingData = true;
     }
 
     /**
      * Drops all data on the connections that are open now. New connections work. Load balancers do this to idle
      * connections.
      */
-    public void forget() {
-        forgotten.addAll(sockets);
+    public void blackholeOpenConnections() {
+        blackholed.addAll(sockets);
     }
 
     /** Passes data on again. Closes all connections, because some of them have lost data. */
     public void heal() {
-        swallowing = false;
-        cut();
+        isDroppingData = false;
+        closeConnections();
     }
 
     /** Closes all connections. */
-    public void cut() {
-        sockets.forEach(CutProxy::close);
+    public void closeConnections() {
+        sockets.forEach(FaultProxy::close);
     }
 
     /** Stops listening and closes all connections, as if the server process had ended. */
     public void stop() throws IOException {
         server.close();
-        cut();
+        closeConnections();
     }
 
     /** Listens again on the same port. */
@@ -89,13 +89,13 @@ public final class CutProxy implements AutoCloseable {
     }
 
     /** Passes all data on in two halves, with a pause between them. */
-    public void split() {
-        splitting = true;
+    public void fragmentData() {
+        isFragmenting = true;
     }
 
     /** Replaces the answers of the node from now on. An empty answer closes the connection. */
-    public void answer(UnaryOperator<byte[]> instead) {
-        answer = instead;
+    public void rewriteResponses(UnaryOperator<byte[]> instead) {
+        responseRewriter = instead;
     }
 
     private void accept(ServerSocket on) {
@@ -114,7 +114,7 @@ public final class CutProxy implements AutoCloseable {
                 sockets.add(near);
                 sockets.add(far);
                 Thread.ofVirtual().start(() -> pump(near, far, UnaryOperator.identity()));
-                Thread.ofVirtual().start(() -> pump(far, near, reply -> answer.apply(reply)));
+                Thread.ofVirtual().start(() -> pump(far, near, reply -> responseRewriter.apply(reply)));
             } catch (IOException _) {
                 // The proxy is closed, or the node does not run. The client notices the broken connection.
             }
@@ -130,12 +130,12 @@ public final class CutProxy implements AutoCloseable {
                 if (delayMillis > 0) {
                     Thread.sleep(delayMillis);
                 }
-                if (!swallowing && !forgotten.contains(from)) {
+                if (!isDroppingData && !blackholed.contains(from)) {
                     byte[] piece = passed.apply(Arrays.copyOf(buffer, count));
                     if (piece.length == 0) {
                         break;
                     }
-                    int first = splitting ? piece.length / 2 : 0;
+                    int first = isFragmenting ? piece.length / 2 : 0;
                     if (first > 0) {
                         out.write(piece, 0, first);
                         Thread.sleep(5);
@@ -163,6 +163,6 @@ public final class CutProxy implements AutoCloseable {
     @Override
     public void close() throws IOException {
         server.close();
-        cut();
+        closeConnections();
     }
 }

@@ -1,8 +1,8 @@
 package dev.holdfast.redlock;
 
 /** Chooses how many schedules or seeds a test runs: a sample in each build, and all of them with {@code -Pnightly}. */
-public final class Extent {
-    private Extent() {}
+public final class SampleSize {
+    private SampleSize() {}
 
     public static <T> T of(T sample, T all) {
         return Boolean.getBoolean("test.nightly") ? all : sample;
