@@ -218,7 +218,7 @@ final class Priority {
             isCheckPending = true;
             environment.after(
                     CHECK_PERIOD - Math.floorMod(environment.now().monotonic(), CHECK_PERIOD),
-                    () -> election.askingWaiter().thenAccept(this::onChecked));
+                    () -> election.findRequestingWaiter().thenAccept(this::onChecked));
         }
     }
 

@@ -40,7 +40,7 @@ final class ServedLeader implements ServedLock {
         this.config = config;
         this.startPolicy = startPolicy;
         this.onHealthy = onHealthy;
-        election.limitHandOvers(config.handOverTimeout()); // A resumed hand-over needs this before start().
+        election.setHandOverTimeout(config.handOverTimeout()); // A resumed hand-over needs this before start().
     }
 
     Election election() {
@@ -94,7 +94,7 @@ final class ServedLeader implements ServedLock {
         election.suspend(now.suspend());
         rank.onPrefer(now.prefer());
         priority.onSettings(now.idleUntil());
-        election.limitHandOvers(now.handOverTimeout());
+        election.setHandOverTimeout(now.handOverTimeout());
         priority.onHandOverTimeout(now.handOverTimeout().isPresent());
         if (!now.lock().equals(before.lock())) {
             election.change(now.lock());

@@ -42,7 +42,7 @@ record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLo
         if (!now.lock().equals(before.lock())) {
             shards.change(now.lock());
         }
-        shards.limitHandOvers(now.handOverTimeout());
+        shards.setHandOverTimeout(now.handOverTimeout());
         shards.expectResize(now.nextShards() > 0);
         // Resize before lifting a pause. Otherwise the pod would briefly rejoin with the old shard count.
         shards.resize(now.shards());

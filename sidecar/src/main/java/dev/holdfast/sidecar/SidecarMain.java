@@ -266,7 +266,7 @@ public final class SidecarMain {
         conditions.ifPresent(kept -> kept.keep(shards));
         metrics.add(shards);
         ShardLog.follow(shards);
-        shards.limitHandOvers(lock.handOverTimeout());
+        shards.setHandOverTimeout(lock.handOverTimeout());
         shards.expectResize(lock.nextShards() > 0);
         shards.suspend(lock.suspend());
         IntConsumer confirm = next -> conditions.ifPresent(kept -> kept.confirmResize(shards.lock(), next));

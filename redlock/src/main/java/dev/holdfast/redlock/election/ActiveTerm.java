@@ -41,7 +41,7 @@ public interface ActiveTerm {
      * Whether validity may have been granted in this term. False only if it is certain that neither this nor an earlier
      * process has granted any.
      */
-    default boolean hasPromised() {
+    default boolean hasGrantedValidity() {
         return true;
     }
 
@@ -60,13 +60,13 @@ public interface ActiveTerm {
      * than its validity. The reservation is saved with the lease. A hand-over that could be {@linkplain #prolong
      * prolonged} waits for the reservation to expire, up to the hand-over timeout.
      */
-    void keep();
+    void reserveForWorker();
 
-    /** Cancels the {@linkplain #keep reservation} of the term for its worker. Call it when the worker has stopped. */
-    void stopKeeping();
+    /** Cancels the {@linkplain #reserveForWorker reservation} of the term for its worker. Call it when the worker has stopped. */
+    void cancelWorkerReservation();
 
-    /** How long the term remains {@linkplain #keep reserved} for its worker; zero if it is not reserved. */
-    Duration keptFor();
+    /** How long the term remains {@linkplain #reserveForWorker reserved} for its worker; zero if it is not reserved. */
+    Duration remainingWorkerReservation();
 
     /** The time until the next lease renewal is due; zero if it is overdue. */
     Duration untilRenewal();

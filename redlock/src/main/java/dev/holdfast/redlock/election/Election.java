@@ -95,7 +95,7 @@ public final class Election implements AutoCloseable {
 
     /** Starts campaigning, or continues a resumed term. Call it once. */
     public void start() {
-        redlock.observeNodes(nodes -> driver.submit(() -> state.onNodes(nodes)));
+        redlock.observeNodes(nodes -> driver.submit(() -> state.onNodeStatus(nodes)));
         driver.submit(state::start);
         driver.start(state);
     }
@@ -172,7 +172,7 @@ public final class Election implements AutoCloseable {
      * resigns} or this election is {@link #close closed}. The validity is at most ten seconds.
      */
     public Leadership promise() {
-        return state.leadership(lease -> lease.promise(Term.LONGEST_PROMISE));
+        return state.leadership(lease -> lease.promise(Term.MAX_GRANTED_VALIDITY));
     }
 
     /** Grants validity like {@link #promise()}, but up to {@code atMost}. A hand-over may then take that long. */
@@ -186,7 +186,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public Optional<ActiveTerm> term() {
-        return Optional.ofNullable(state.phase().term()).map(term -> new TermView(state, term));
+        return Optional.ofNullable(state.phase().term()).map(term -> new ActiveTermHandle(state, term));
     }
 
     /**
@@ -197,7 +197,7 @@ public final class Election implements AutoCloseable {
      */
     public void supervise() {
         if (!isSupervised()) {
-            driver.submit(() -> state.supervise(true));
+            driver.submit(() -> state.setSupervised(true));
         }
     }
 
@@ -208,7 +208,7 @@ public final class Election implements AutoCloseable {
      */
     public void endSupervision() {
         if (isSupervised()) {
-            driver.submit(() -> state.supervise(false));
+            driver.submit(() -> state.setSupervised(false));
         }
     }
 
@@ -238,7 +238,7 @@ public final class Election implements AutoCloseable {
      * @return whether this process led under that token; completes when the lock is released
      */
     public CompletableFuture<Boolean> resign(long fencingToken, Optional<Duration> standDown) {
-        return request(() -> state.resign(fencingToken, standDown.orElse(QueuePlace.STAND_DOWN)));
+        return submitForResult(() -> state.resign(fencingToken, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
     }
 
     /**
@@ -250,8 +250,8 @@ public final class Election implements AutoCloseable {
      * @return whether this process leads; completes when the hand-over has begun
      */
     public CompletableFuture<Boolean> handOver(Optional<Duration> standDown) {
-        Duration duration = standDown.orElse(QueuePlace.STAND_DOWN);
-        return request(() -> CompletableFuture.completedFuture(state.handOver(Reason.RESIGNED, "", duration)));
+        Duration duration = standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF);
+        return submitForResult(() -> CompletableFuture.completedFuture(state.handOver(Reason.RESIGNED, "", duration)));
     }
 
     /**
@@ -284,12 +284,12 @@ public final class Election implements AutoCloseable {
      * @param timeout empty for the default of 30 seconds
      * @hidden
      */
-    public void limitHandOvers(Optional<Duration> timeout) {
-        state.handOverTimeout = timeout.orElse(Term.HAND_OVER_TIMEOUT);
+    public void setHandOverTimeout(Optional<Duration> timeout) {
+        state.handOverTimeout = timeout.orElse(Term.DEFAULT_HAND_OVER_TIMEOUT);
     }
 
     /**
-     * The maximum time for which a hand-over waits for a worker. See {@link #limitHandOvers}.
+     * The maximum time for which a hand-over waits for a worker. See {@link #setHandOverTimeout}.
      *
      * @hidden
      */
@@ -309,7 +309,7 @@ public final class Election implements AutoCloseable {
 
     /** The remaining validity that has been granted to the application. Zero if this process does not lead. */
     public Duration promisedFor() {
-        return lease().map(Lease::promisedFor).orElse(Duration.ZERO);
+        return heldLease().map(Lease::promisedFor).orElse(Duration.ZERO);
     }
 
     /**
@@ -345,7 +345,7 @@ public final class Election implements AutoCloseable {
      * Submits an input to the state machine and returns its result. The result is false if the election is not running,
      * or if an observer throws.
      */
-    private CompletableFuture<Boolean> request(Supplier<CompletableFuture<Boolean>> input) {
+    private CompletableFuture<Boolean> submitForResult(Supplier<CompletableFuture<Boolean>> input) {
         CompletableFuture<Boolean> response = new CompletableFuture<>();
         driver.submit(() -> {
             try {
@@ -366,7 +366,7 @@ public final class Election implements AutoCloseable {
      * campaign, and hands the lock over if it leads.
      */
     public void allow(Condition condition, boolean met) {
-        driver.submit(() -> state.allow(condition, met));
+        driver.submit(() -> state.setCondition(condition, met));
     }
 
     /**
@@ -374,7 +374,7 @@ public final class Election implements AutoCloseable {
      * current term. Observers receive {@link ElectionEvent.HolderChanged} if this process was waiting for the lock.
      */
     public void suspend(boolean isSuspended) {
-        driver.submit(() -> state.suspend(isSuspended));
+        driver.submit(() -> state.setSuspended(isSuspended));
     }
 
     /**
@@ -390,19 +390,19 @@ public final class Election implements AutoCloseable {
      *
      * @hidden
      */
-    public void stand(Standing now) {
-        stand(now, false);
+    public void stand(Standing priority) {
+        stand(priority, false);
     }
 
     /**
      * Sets this process's priority like {@link #stand(Standing)}, and whether its application is requesting the lock.
      *
      * @param isAsking whether the application is waiting for the lock. The holder can then find this process with
-     *     {@link #askingWaiter}
+     *     {@link #findRequestingWaiter}
      * @hidden
      */
-    public void stand(Standing now, boolean isAsking) {
-        driver.submit(() -> state.place.stand(now, isAsking));
+    public void stand(Standing priority, boolean isAsking) {
+        driver.submit(() -> state.candidacy.setPriority(priority, isAsking));
     }
 
     /**
@@ -412,40 +412,40 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void prefer(int rank) {
-        driver.submit(() -> state.place.prefer(rank));
+        driver.submit(() -> state.candidacy.setPreferenceRank(rank));
     }
 
     /**
      * Sets a guard for the start of a shard's term. A newly acquired lease that fails the guard is released before any
      * listener is notified of it.
      */
-    void beginOnlyIf(Predicate<Lease> test) {
-        state.beginOnlyIf(test);
+    void setTermStartGuard(Predicate<Lease> guard) {
+        state.setTermStartGuard(guard);
     }
 
     /**
      * Sets a guard for a shard's hand-over: {@link ActiveTerm#prolong} extends the validity only while the guard
      * passes.
      */
-    void prolongOnlyIf(Predicate<Lease> test) {
-        state.prolongOnlyIf(test);
+    void setProlongGuard(Predicate<Lease> guard) {
+        state.setProlongGuard(guard);
     }
 
     /**
      * Sets the lock's shard count, which is saved with later terms. A saved term with a different count is not resumed,
      * because its shard covered different work.
      */
-    void countShards(int count) {
-        state.countShards(count);
+    void setShardCount(int count) {
+        state.setShardCount(count);
     }
 
     /** Sets the pod that gets this shard if the application resigns it; empty for any pod. */
-    void setStandby(String pod) {
-        state.standby = pod;
+    void setStandbyPod(String pod) {
+        state.standbyPod = pod;
     }
 
     /** The lease of the current term; empty if there is no term, or if its lease has expired. */
-    Optional<Lease> lease() {
+    Optional<Lease> heldLease() {
         Term term = state.phase().term();
         return term != null && term.lease.isHeld() ? Optional.of(term.lease) : Optional.empty();
     }
@@ -467,19 +467,19 @@ public final class Election implements AutoCloseable {
         });
     }
 
-    /** Resumes campaigning for a shard after {@link #giveUp}. */
-    void want() {
-        driver.submit(state::want);
+    /** Resumes campaigning for a shard after {@link #handOverAndGoIdle}. */
+    void resumeCampaigning() {
+        driver.submit(state::resumeCampaigning);
     }
 
     /**
      * Gives up a shard: hands it over if this process leads, and then neither campaigns nor watches the lock until
-     * {@link #want} is called.
+     * {@link #resumeCampaigning} is called.
      *
      * @param successor the pod that should get the shard; empty for any. A later call may name another one
      */
-    void giveUp(Reason reason, String successor) {
-        driver.submit(() -> state.giveUp(reason, successor));
+    void handOverAndGoIdle(Reason reason, String successor) {
+        driver.submit(() -> state.handOverAndGoIdle(reason, successor));
     }
 
     /**
@@ -488,7 +488,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public Standing standing() {
-        return state.place.standing();
+        return state.candidacy.priority();
     }
 
     /**
@@ -497,8 +497,8 @@ public final class Election implements AutoCloseable {
      *
      * @hidden
      */
-    public boolean standsDown() {
-        return state.place.standsDownLong();
+    public boolean isInLongBackoff() {
+        return state.candidacy.isInLongBackoff();
     }
 
     /**
@@ -507,7 +507,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void giveWay() {
-        driver.submit(state::giveWay);
+        driver.submit(state::yieldToHigherPriority);
     }
 
     /**
@@ -528,7 +528,7 @@ public final class Election implements AutoCloseable {
      *
      * @hidden
      */
-    public CompletableFuture<Optional<String>> askingWaiter() {
+    public CompletableFuture<Optional<String>> findRequestingWaiter() {
         Term term = state.phase().term();
         return term != null
                 ? redlock.findRequestingWaiter(state.lock(), term.lease.slot())
@@ -542,7 +542,7 @@ public final class Election implements AutoCloseable {
 
     /** The conditions that are not met. */
     public Set<Condition> unmet() {
-        return state.unmet();
+        return state.unmetConditions();
     }
 
     /**
@@ -553,12 +553,12 @@ public final class Election implements AutoCloseable {
      * @throws IllegalArgumentException if the name differs, or the lease duration does not fit the node set. Then
      *     nothing changes
      */
-    public void change(Lock terms) {
-        if (!terms.name().equals(lock())) {
-            throw new IllegalArgumentException("this is lock " + lock() + ", not " + terms.name());
+    public void change(Lock newSettings) {
+        if (!newSettings.name().equals(lock())) {
+            throw new IllegalArgumentException("this is lock " + lock() + ", not " + newSettings.name());
         }
-        redlock.check(terms);
-        driver.submit(() -> state.change(terms));
+        redlock.check(newSettings);
+        driver.submit(() -> state.changeSettings(newSettings));
     }
 
     /**
@@ -585,23 +585,23 @@ public final class Election implements AutoCloseable {
      */
     @Override
     public void close() {
-        end();
+        closeAsync();
         await(ElectionState.RELEASE_TIMEOUT);
     }
 
     /** Like {@link #close}, but does not wait. */
-    void end() {
+    void closeAsync() {
         state.markStopping();
-        driver.submit(state::end);
+        driver.submit(state::releaseNowAndStop);
     }
 
     /**
      * Blocks after {@link #stop} until this process neither leads nor campaigns, or until the given timeout has passed.
      */
-    public void await(Duration patience) {
-        if (state.isStopping() && state.resumption().isPresent()) {
+    public void await(Duration timeout) {
+        if (state.isStopping() && state.resumeResult().isPresent()) {
             driver.start(state); // Otherwise the engine would renew a resumed lease forever.
         }
-        driver.join(patience);
+        driver.join(timeout);
     }
 }

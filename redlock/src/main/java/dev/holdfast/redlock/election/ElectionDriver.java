@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 interface ElectionDriver {
 
     /**
-     * Starts the event loop. It waits for {@link ElectionState#resumption}, calls {@link ElectionState#begin}, and then
+     * Starts the event loop. It waits for {@link ElectionState#resumeResult}, calls {@link ElectionState#continueResumedTerm}, and then
      * runs the inputs, including those that were submitted earlier. Only the first call has an effect.
      */
     void start(ElectionState state);
@@ -28,7 +28,7 @@ interface ElectionDriver {
     boolean isRunning();
 
     /** Whether the calling code is running on the event loop, as part of an input. */
-    boolean isInInput();
+    boolean isOnEventLoop();
 
     /** Blocks until the election has stopped, or until the timeout. Returns at once before {@link #start}. */
     void join(Duration timeout);

@@ -47,7 +47,7 @@ sealed interface ElectionPhase {
      *
      * @param finished completes when the election has left this phase
      */
-    record Releasing(Term ended, CompletableFuture<Void> finished) implements ElectionPhase {}
+    record Releasing(Term endedTerm, CompletableFuture<Void> finished) implements ElectionPhase {}
 
     record Stopped() implements ElectionPhase {}
 }

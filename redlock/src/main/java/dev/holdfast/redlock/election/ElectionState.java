@@ -89,65 +89,65 @@ class ElectionState {
     static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * The backoff before the next campaign for a shard, after {@link ShardKeeper#mayBegin} has rejected an acquired
+     * The backoff before the next campaign for a shard, after {@link ShardMembership#tryAdmitLease} has rejected an acquired
      * lease.
      */
-    private static final Duration AFTER_REFUSAL = Duration.ofMillis(250);
+    private static final Duration REJECTED_LEASE_BACKOFF = Duration.ofMillis(250);
 
     /**
      * How long a released shard is reserved for its named successor. It is longer than for other locks, because in a
      * rollout the successor has just started, alongside other starting pods. If an old pod took the shard instead, the
      * shard would have to move again.
      */
-    private static final Duration SHARD_RESERVATION = Duration.ofMillis(800);
+    private static final Duration SHARD_RESERVATION_DURATION = Duration.ofMillis(800);
 
     /** How often a hand-over that is waiting for an unresponsive worker checks whether it must keep waiting. */
-    private static final Duration WORKER_CHECK_PERIOD = Duration.ofMillis(250);
+    private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
 
     final Redlock redlock;
     final ElectionDriver driver;
-    final QueuePlace place;
-    private final QuorumState quorum;
+    final ElectionCandidacy candidacy;
+    private final QuorumState quorumTracker;
 
     // Any thread may write these fields.
     private final List<Function<ElectionEvent, CompletableFuture<?>>> listeners = new CopyOnWriteArrayList<>();
-    private volatile Optional<CompletableFuture<Boolean>> resumption = Optional.empty();
+    private volatile Optional<CompletableFuture<Boolean>> resumeResult = Optional.empty();
 
     /** Completes when a hand-over may release the lease. See {@link Election#stop(CompletionStage)}. */
-    private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
+    private volatile CompletionStage<?> releaseGate = CompletableFuture.completedFuture(null);
 
-    private volatile Predicate<Lease> mayBegin = _ -> true;
-    private volatile Predicate<Lease> mayProlong = _ -> true;
-    volatile Duration handOverTimeout = Term.HAND_OVER_TIMEOUT;
+    private volatile Predicate<Lease> termStartGuard = _ -> true;
+    private volatile Predicate<Lease> prolongGuard = _ -> true;
+    volatile Duration handOverTimeout = Term.DEFAULT_HAND_OVER_TIMEOUT;
 
-    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandby}. */
-    volatile String standby = "";
+    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPod}. */
+    volatile String standbyPod = "";
 
     private volatile boolean isStopping;
-    private volatile int shards;
+    private volatile int shardCount;
 
     /** The fencing token of the last term in which the supervised application has confirmed a graceful stop. */
-    private volatile long stoppedToken;
+    private volatile long confirmedStopToken;
 
     // Only inputs write these fields, except that a resumed term sets the phase before the first input.
     private volatile ElectionPhase phase = new Idle();
     private volatile Lock lock;
-    private volatile Set<Condition> unmet = Set.of();
+    private volatile Set<Condition> unmetConditions = Set.of();
     private volatile boolean isSuspended;
     private volatile boolean isSupervised;
 
     /** False while this election is for a shard that the pod has given up. Always true for other locks. */
-    private boolean isWanted = true;
+    private boolean isCampaignEnabled = true;
 
-    private boolean wasSupervised;
+    private boolean wasSupervisedAtTermEnd;
 
     ElectionState(Redlock redlock, Lock lock, ElectionDriver driver) {
         redlock.check(lock);
         this.redlock = redlock;
         this.lock = lock;
         this.driver = driver;
-        this.quorum = new QuorumState(redlock.quorum());
-        this.place = new QueuePlace(redlock, driver);
+        this.quorumTracker = new QuorumState(redlock.quorum());
+        this.candidacy = new ElectionCandidacy(redlock, driver);
     }
 
     // Any thread may call the following methods.
@@ -160,8 +160,8 @@ class ElectionState {
         return lock;
     }
 
-    Set<Condition> unmet() {
-        return unmet;
+    Set<Condition> unmetConditions() {
+        return unmetConditions;
     }
 
     boolean isSuspended() {
@@ -173,7 +173,7 @@ class ElectionState {
     }
 
     void confirmStop(long token) {
-        stoppedToken = token;
+        confirmedStopToken = token;
     }
 
     boolean isStopping() {
@@ -191,16 +191,16 @@ class ElectionState {
      * @param validity returns the validity to report for the lease, and may grant it
      */
     Leadership leadership(Function<Lease, Duration> validity) {
-        ElectionPhase now = phase;
-        Term term = now.term();
+        ElectionPhase currentPhase = phase;
+        Term term = currentPhase.term();
         if (term != null) {
             Duration validFor = validity.apply(term.lease);
             if (validFor.isPositive()) {
                 return new Leadership.Leading(
-                        term.lease.fencingToken(), term.lease.slot(), validFor, term.since, !term.lease.isPromising());
+                        term.lease.fencingToken(), term.lease.slot(), validFor, term.startedAt, !term.lease.isPromising());
             }
         }
-        return isStopping ? new Leadership.Stopping() : quorum.standby(redlock.nodeStatus(), holder(now));
+        return isStopping ? new Leadership.Stopping() : quorumTracker.nonLeaderState(redlock.nodeStatus(), holder(currentPhase));
     }
 
     private static Optional<Holder> holder(ElectionPhase phase) {
@@ -211,30 +211,30 @@ class ElectionState {
         listeners.add(listener);
     }
 
-    void beginOnlyIf(Predicate<Lease> test) {
-        mayBegin = test;
+    void setTermStartGuard(Predicate<Lease> guard) {
+        termStartGuard = guard;
     }
 
-    void prolongOnlyIf(Predicate<Lease> test) {
-        mayProlong = test;
+    void setProlongGuard(Predicate<Lease> guard) {
+        prolongGuard = guard;
     }
 
     /** Whether a hand-over of this term may extend the validity of a worker that is still stopping, and wait for it. */
     boolean mayProlong(Term term) {
-        return term.mayBeProlonged() && !isStopping && !isSupervised && mayCampaign() && mayProlong.test(term.lease);
+        return term.mayBeProlonged() && !isStopping && !isSupervised && mayCampaign() && prolongGuard.test(term.lease);
     }
 
-    void countShards(int count) {
-        shards = count;
+    void setShardCount(int count) {
+        shardCount = count;
     }
 
     void releaseOnlyAfter(CompletionStage<?> applicationEnded) {
-        mayRelease = applicationEnded;
+        releaseGate = applicationEnded;
     }
 
     /**
      * Prevents any new term from starting, even if its acquired lease is already queued as an input. A call of
-     * {@link #stop} or {@link #end} must follow.
+     * {@link #stop} or {@link #releaseNowAndStop} must follow.
      */
     void markStopping() {
         isStopping = true;
@@ -242,21 +242,21 @@ class ElectionState {
 
     CompletableFuture<Boolean> resume() {
         for (SavedLeases.Entry entry : redlock.saved()) {
-            Optional<Term.Note> note =
-                    entry.lock().equals(lock.name()) ? Term.Note.parse(entry.note()) : Optional.empty();
-            if (note.isPresent() && (note.get().shards() == 0 || note.get().shards() == shards)) {
+            Optional<Term.SavedState> note =
+                    entry.lock().equals(lock.name()) ? Term.SavedState.parse(entry.note()) : Optional.empty();
+            if (note.isPresent() && (note.get().shardCount() == 0 || note.get().shardCount() == shardCount)) {
                 ResumeListener listener = new ResumeListener(note.get());
-                resumption = Optional.of(listener.leads);
+                resumeResult = Optional.of(listener.isResumed);
                 redlock.resume(lock, entry.slot(), listener).start();
-                return listener.leads.copy();
+                return listener.isResumed.copy();
             }
         }
         return CompletableFuture.completedFuture(false);
     }
 
     /** The result of {@link #resume}; empty unless it has found a saved term. */
-    Optional<CompletableFuture<Boolean>> resumption() {
-        return resumption;
+    Optional<CompletableFuture<Boolean>> resumeResult() {
+        return resumeResult;
     }
 
     // The following methods are the inputs. Only the driver's event loop calls them.
@@ -264,43 +264,43 @@ class ElectionState {
     /**
      * Announces a resumed term to the listeners, and continues its hand-over, if there is one. This is the first input.
      */
-    void begin() {
+    void continueResumedTerm() {
         Term term = phase.term();
         if (term != null) {
             emit(new ElectionEvent.Acquired(term.lease.fencingToken()));
-            term.reason().ifPresent(reason -> awaitPromises(term, reason));
-            checkSlot(term);
+            term.endReason().ifPresent(reason -> beginHandOver(term, reason));
+            handOverIfSlotRemoved(term);
         }
     }
 
     void start() {
         if (phase instanceof Idle) {
-            campaign();
+            enterNonLeaderPhase();
         }
     }
 
-    void allow(Condition condition, boolean isMet) {
-        Set<Condition> now = EnumSet.noneOf(Condition.class);
-        now.addAll(unmet);
+    void setCondition(Condition condition, boolean isMet) {
+        Set<Condition> updated = EnumSet.noneOf(Condition.class);
+        updated.addAll(unmetConditions);
         if (isMet) {
-            now.remove(condition);
+            updated.remove(condition);
         } else {
-            now.add(condition);
+            updated.add(condition);
         }
-        unmet = Set.copyOf(now);
+        unmetConditions = Set.copyOf(updated);
         if (!isMet) {
             handOver(condition == Condition.IN_ORDER ? Reason.OUT_OF_ORDER : Reason.UNHEALTHY, "", Duration.ZERO);
         }
         if (mayCampaign() ? phase instanceof Watching : phase instanceof Campaigning) {
-            campaign();
+            enterNonLeaderPhase();
         }
     }
 
-    void suspend(boolean now) {
-        if (isSuspended == now) {
+    void setSuspended(boolean suspended) {
+        if (isSuspended == suspended) {
             return;
         }
-        isSuspended = now;
+        isSuspended = suspended;
         if (phase.contender() != null || phase instanceof Releasing) {
             Optional<Holder> holder = holder(phase);
             restartCampaign();
@@ -308,46 +308,46 @@ class ElectionState {
         }
     }
 
-    void supervise(boolean now) {
-        isSupervised = now;
+    void setSupervised(boolean supervised) {
+        isSupervised = supervised;
         if (phase.contender() != null) {
             emit(new ElectionEvent.HolderChanged(holder(phase)));
         }
     }
 
-    void change(Lock settings) {
+    void changeSettings(Lock settings) {
         lock = settings;
         Term term = phase.term();
         if (term != null) {
             term.lease.limit(settings.maxHold());
-            checkSlot(term);
+            handOverIfSlotRemoved(term);
         }
         restartCampaign();
     }
 
-    void want() {
-        if (!isWanted) {
-            isWanted = true;
+    void resumeCampaigning() {
+        if (!isCampaignEnabled) {
+            isCampaignEnabled = true;
             start();
         }
     }
 
-    void giveUp(Reason reason, String successor) {
-        isWanted = false;
+    void handOverAndGoIdle(Reason reason, String successor) {
+        isCampaignEnabled = false;
         Term term = phase.term();
         if (term != null) {
-            term.lease.reserveAtLeast(SHARD_RESERVATION);
+            term.lease.reserveAtLeast(SHARD_RESERVATION_DURATION);
             handOver(reason, successor, Duration.ZERO);
         }
         restartCampaign();
     }
 
-    void giveWay() {
-        Standing own = place.standing();
+    void yieldToHigherPriority() {
+        Standing own = candidacy.priority();
         if (phase instanceof Leading(var term) && own != Standing.WORKS) {
             redlock.isBetterWaiting(lock, term.lease.slot(), own)
                     .thenAccept(isWaiting -> driver.submit(() -> {
-                        if (isWaiting && phase.term() == term && place.standing() == own) {
+                        if (isWaiting && phase.term() == term && candidacy.priority() == own) {
                             handOver(Reason.UNHEALTHY, "", Duration.ZERO);
                         }
                     }));
@@ -355,32 +355,32 @@ class ElectionState {
     }
 
     void handOver(long token, String successor) {
-        if (leadsWith(token)) {
-            handOver(Reason.HANDED_OVER, successor, QueuePlace.STAND_DOWN);
+        if (isLeadingWithToken(token)) {
+            handOver(Reason.HANDED_OVER, successor, ElectionCandidacy.DEFAULT_BACKOFF);
         }
     }
 
     void nameSuccessor(long token, String successor) {
         Term term = phase.term();
-        if (term != null && leadsWith(token)) {
+        if (term != null && isLeadingWithToken(token)) {
             term.nameSuccessor(successor);
         }
     }
 
     /** Begins a hand-over, or merges the arguments into the one in progress. Returns whether this process leads. */
-    boolean handOver(Reason reason, String successor, Duration standDownFor) {
+    boolean handOver(Reason reason, String successor, Duration backoff) {
         Term term = phase.term();
-        if (term != null && term.leave(reason, successor, standDownFor, redlock.now())) {
-            awaitPromises(term, reason);
+        if (term != null && term.requestEnd(reason, successor, backoff, redlock.now())) {
+            beginHandOver(term, reason);
         }
         return term != null;
     }
 
-    CompletableFuture<Boolean> resign(long token, Duration standDownFor) {
-        boolean leads = leadsWith(token);
+    CompletableFuture<Boolean> resign(long token, Duration backoff) {
+        boolean leads = isLeadingWithToken(token);
         if (leads) {
             nameStandbyAsSuccessor();
-            releaseNow(Reason.RESIGNED, standDownFor);
+            releaseNow(Reason.RESIGNED, backoff);
         }
         return phase instanceof Releasing releasing
                 ? releasing.finished().thenApply(_ -> leads)
@@ -393,9 +393,9 @@ class ElectionState {
      */
     private void nameStandbyAsSuccessor() {
         Term term = phase.term();
-        String successor = standby;
+        String successor = standbyPod;
         if (term != null && term.successor().isEmpty() && !successor.isEmpty()) {
-            term.lease.reserveAtLeast(SHARD_RESERVATION);
+            term.lease.reserveAtLeast(SHARD_RESERVATION_DURATION);
             term.nameSuccessor(successor);
         }
     }
@@ -405,7 +405,7 @@ class ElectionState {
         stopUnlessHolding();
     }
 
-    void end() {
+    void releaseNowAndStop() {
         releaseNow(Reason.STOPPED, Duration.ZERO);
         stopUnlessHolding();
     }
@@ -418,16 +418,16 @@ class ElectionState {
     void abort() {
         ElectionPhase last = phase;
         isStopping = true;
-        campaign();
-        Term term = last instanceof Releasing releasing ? releasing.ended() : last.term();
+        enterNonLeaderPhase();
+        Term term = last instanceof Releasing releasing ? releasing.endedTerm() : last.term();
         if (term != null) {
             term.lease.stopSaving();
             term.lease.stopPromising().thenRun(() -> term.lease.release("", Departure.VANISHED));
         }
     }
 
-    void onNodes(List<NodeStatus> nodes) {
-        quorum.onNodes(nodes).ifPresent(this::emit);
+    void onNodeStatus(List<NodeStatus> nodes) {
+        quorumTracker.onNodeStatus(nodes).ifPresent(this::emit);
     }
 
     // The following methods are the steps of one term, in their order.
@@ -436,36 +436,36 @@ class ElectionState {
      * Withdraws the current contender, and enters the right phase for a process without a term: stopped, idle,
      * campaigning or watching.
      */
-    private void campaign() {
+    private void enterNonLeaderPhase() {
         ElectionPhase last = phase;
         Optional.ofNullable(last.contender()).ifPresent(Contender::withdraw);
         if (isStopping) {
-            enter(new Stopped());
-        } else if (!isWanted) {
-            enter(new Idle());
+            enterPhase(new Stopped());
+        } else if (!isCampaignEnabled) {
+            enterPhase(new Idle());
         } else if (mayCampaign()) {
             Contender contender = new CampaignListener().contender;
-            enter(new Campaigning(contender));
-            place.campaign(contender);
+            enterPhase(new Campaigning(contender));
+            candidacy.startCampaign(contender);
         } else {
             Contender contender = new CampaignListener().contender;
-            enter(new Watching(contender));
-            place.watch(contender);
+            enterPhase(new Watching(contender));
+            candidacy.startWatching(contender);
         }
         if (last instanceof Releasing releasing) {
             releasing.finished().complete(null);
         }
     }
 
-    private void onAcquired(Contender by, Lease lease) {
-        if (by != phase.contender()) {
+    private void onAcquired(Contender contender, Lease lease) {
+        if (contender != phase.contender()) {
             return; // That contender was withdrawn, so the engine releases its lease.
         }
-        if (isStopping || !mayBegin.test(lease)) {
-            standDown(AFTER_REFUSAL);
+        if (isStopping || !termStartGuard.test(lease)) {
+            campaignAfterBackoff(REJECTED_LEASE_BACKOFF);
             return;
         }
-        enter(new Leading(Term.begin(lease, redlock.wallTime(), shards)));
+        enterPhase(new Leading(Term.begin(lease, redlock.wallTime(), shardCount)));
         emit(new ElectionEvent.Acquired(lease.fencingToken()));
     }
 
@@ -476,16 +476,16 @@ class ElectionState {
             switch (event) {
                 case LeaseEvent.AtRisk risk -> emit(new ElectionEvent.AtRisk(token, risk.validFor()));
                 case LeaseEvent.Recovered safe -> emit(new ElectionEvent.Recovered(token, safe.validFor()));
-                case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", QueuePlace.STAND_DOWN);
+                case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", ElectionCandidacy.DEFAULT_BACKOFF);
                 // The engine releases a lost lease.
-                case LeaseEvent.Ended _ -> await(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
+                case LeaseEvent.Ended _ -> submitWhenDoneOrTimedOut(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
             }
         }
     }
 
-    private void awaitPromises(Term term, Reason reason) {
-        enter(new HandingOver(term));
-        term.lease.stopPromising().thenCompose(_ -> mayRelease).thenRun(() -> driver.submit(() -> awaitWorker(term)));
+    private void beginHandOver(Term term, Reason reason) {
+        enterPhase(new HandingOver(term));
+        term.lease.stopPromising().thenCompose(_ -> releaseGate).thenRun(() -> driver.submit(() -> awaitWorker(term)));
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
     }
 
@@ -501,14 +501,14 @@ class ElectionState {
         if (!term.worker().isEmpty() && mayProlong(term)) {
             Tick now = redlock.now();
             Duration wait = Collections.min(
-                    List.of(term.keptFor(now), term.handOverLeft(handOverTimeout, now), WORKER_CHECK_PERIOD));
+                    List.of(term.remainingWorkerReservation(now), term.remainingHandOverTime(handOverTimeout, now), WORKER_CHECK_INTERVAL));
             if (wait.isPositive() && !hasReachedMaxHold(term)) {
-                after(wait, () -> awaitWorker(term));
+                submitAfterDelay(wait, () -> awaitWorker(term));
                 return;
             }
             handOver(Reason.UNHEALTHY, "", Duration.ZERO);
         }
-        onPromisesEnded(term);
+        onValidityEnded(term);
     }
 
     /**
@@ -518,21 +518,21 @@ class ElectionState {
     private boolean hasReachedMaxHold(Term term) {
         return lock.maxHold()
                 .filter(limit ->
-                        Duration.between(term.since, redlock.wallTime()).compareTo(limit) >= 0)
+                        Duration.between(term.startedAt, redlock.wallTime()).compareTo(limit) >= 0)
                 .isPresent();
     }
 
     /** Ends the term without waiting for the granted validity to expire, because the application has stopped. */
-    private void releaseNow(Reason reason, Duration standDownFor) {
+    private void releaseNow(Reason reason, Duration backoff) {
         Term term = phase.term();
         if (term != null) {
-            term.leave(reason, "", standDownFor, redlock.now());
-            onPromisesEnded(term);
+            term.requestEnd(reason, "", backoff, redlock.now());
+            onValidityEnded(term);
         }
     }
 
-    void onPromisesEnded(Term term) {
-        await(endTerm(term, term.reason().orElseThrow()), () -> onListenersFinished(term));
+    void onValidityEnded(Term term) {
+        submitWhenDoneOrTimedOut(endTerm(term, term.endReason().orElseThrow()), () -> onListenersFinished(term));
     }
 
     /**
@@ -541,65 +541,65 @@ class ElectionState {
      */
     CompletableFuture<?> endTerm(Term term, Reason reason) {
         term.lease.stopSaving(); // A restart must not resume a term that has ended for the application.
-        wasSupervised = isSupervised; // A listener may end the supervision before the release.
-        enter(new Releasing(term, new CompletableFuture<>()));
+        wasSupervisedAtTermEnd = isSupervised; // A listener may end the supervision before the release.
+        enterPhase(new Releasing(term, new CompletableFuture<>()));
         return emit(new ElectionEvent.Lost(term.lease.fencingToken(), reason));
     }
 
     void onListenersFinished(Term term) {
-        boolean mayStillWork = (isSupervised || wasSupervised) && stoppedToken != term.lease.fencingToken();
-        await(
+        boolean mayStillWork = (isSupervised || wasSupervisedAtTermEnd) && confirmedStopToken != term.lease.fencingToken();
+        submitWhenDoneOrTimedOut(
                 term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.departure()),
                 () -> onReleaseFinished(term));
     }
 
     void onReleaseFinished(Term term) {
-        standDown(term.standDown());
+        campaignAfterBackoff(term.campaignBackoff());
     }
 
-    private void standDown(Duration duration) {
-        place.standDown(duration);
-        campaign();
+    private void campaignAfterBackoff(Duration duration) {
+        candidacy.startBackoff(duration);
+        enterNonLeaderPhase();
     }
 
     private void restartCampaign() {
         if (phase.contender() != null) {
-            campaign();
+            enterNonLeaderPhase();
         }
     }
 
     private void stopUnlessHolding() {
         if (phase.term() == null && !(phase instanceof Releasing)) {
-            campaign();
+            enterNonLeaderPhase();
         }
     }
 
-    private void checkSlot(Term term) {
+    private void handOverIfSlotRemoved(Term term) {
         if (term.lease.slot() >= lock.holders()) {
             handOver(Reason.FEWER_HOLDERS, "", Duration.ZERO);
         }
     }
 
-    private boolean leadsWith(long token) {
+    private boolean isLeadingWithToken(long token) {
         Term term = phase.term();
         return term != null && term.lease.fencingToken() == token;
     }
 
     private boolean mayCampaign() {
-        return unmet.isEmpty() && !isSuspended;
+        return unmetConditions.isEmpty() && !isSuspended;
     }
 
-    private void enter(ElectionPhase next) {
-        assert driver.isInInput();
-        place.endCampaign();
+    private void enterPhase(ElectionPhase next) {
+        assert driver.isOnEventLoop();
+        candidacy.endCampaign();
         phase = next;
     }
 
-    private void after(Duration time, Runnable input) {
+    private void submitAfterDelay(Duration time, Runnable input) {
         driver.submitAfter(new CompletableFuture<>(), time, input);
     }
 
-    private void await(CompletableFuture<?> work, Runnable input) {
+    private void submitWhenDoneOrTimedOut(CompletableFuture<?> work, Runnable input) {
         driver.submitAfter(work, RELEASE_TIMEOUT, input);
     }
 
@@ -614,25 +614,25 @@ class ElectionState {
     /** Creates the contender of one campaign, and submits its events as inputs of the state machine. */
     private final class CampaignListener implements Contender.Listener {
         private final Contender contender = redlock.contend(lock, Contender.FOREVER, this);
-        private @Nullable Lease won;
+        private @Nullable Lease acquiredLease;
 
         @Override
         public void onResult(Acquisition acquisition) {
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                won = lease;
+                acquiredLease = lease;
                 driver.submit(() -> onAcquired(contender, lease));
             }
         }
 
         @Override
         public void onLease(LeaseEvent event) {
-            driver.submit(() -> onLeaseEvent(won, event));
+            driver.submit(() -> onLeaseEvent(acquiredLease, event));
         }
 
         @Override
         public void onRefusal(Acquisition refusal) {
             if (refusal instanceof Acquisition.NoQuorum none) {
-                driver.submit(() -> quorum.onRefusal(none).ifPresent(ElectionState.this::emit));
+                driver.submit(() -> quorumTracker.onRefusal(none).ifPresent(ElectionState.this::emit));
             }
         }
 
@@ -647,30 +647,30 @@ class ElectionState {
      * application can be granted validity before the election starts.
      */
     private final class ResumeListener implements Contender.Listener {
-        private final Term.Note note;
-        private final CompletableFuture<Boolean> leads = new CompletableFuture<>();
-        private @Nullable Lease won;
+        private final Term.SavedState savedState;
+        private final CompletableFuture<Boolean> isResumed = new CompletableFuture<>();
+        private @Nullable Lease acquiredLease;
 
-        ResumeListener(Term.Note note) {
-            this.note = note;
+        ResumeListener(Term.SavedState note) {
+            this.savedState = note;
         }
 
         @Override
         public void onResult(Acquisition acquisition) {
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                won = lease;
-                Term term = Term.resume(lease, note);
-                if (note.reason().isPresent()) {
+                acquiredLease = lease;
+                Term term = Term.resume(lease, savedState);
+                if (savedState.endReason().isPresent()) {
                     lease.stopPromising(); // The earlier process may have died before it made this call.
                 }
-                phase = note.reason().isPresent() ? new HandingOver(term) : new Leading(term);
+                phase = savedState.endReason().isPresent() ? new HandingOver(term) : new Leading(term);
             }
-            leads.complete(won != null);
+            isResumed.complete(acquiredLease != null);
         }
 
         @Override
         public void onLease(LeaseEvent event) {
-            driver.submit(() -> onLeaseEvent(won, event));
+            driver.submit(() -> onLeaseEvent(acquiredLease, event));
         }
     }
 }

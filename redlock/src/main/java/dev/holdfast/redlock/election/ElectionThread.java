@@ -29,8 +29,8 @@ final class ElectionThread implements ElectionDriver {
 
     private void run(ElectionState state) {
         try {
-            state.resumption().ifPresent(CompletableFuture::join);
-            state.begin();
+            state.resumeResult().ifPresent(CompletableFuture::join);
+            state.continueResumedTerm();
             while (!state.isStopped()) {
                 inputs.take().run();
             }
@@ -59,7 +59,7 @@ final class ElectionThread implements ElectionDriver {
     }
 
     @Override
-    public boolean isInInput() {
+    public boolean isOnEventLoop() {
         return Thread.currentThread().equals(thread);
     }
 

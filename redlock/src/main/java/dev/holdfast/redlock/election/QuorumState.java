@@ -13,34 +13,34 @@ import java.util.Optional;
  */
 final class QuorumState {
 
-    private enum Quorum {
+    private enum Status {
         UNKNOWN,
         REACHED,
-        MISSED
+        NOT_REACHED
     }
 
-    private final int needed;
-    private volatile Quorum quorum = Quorum.UNKNOWN;
+    private final int quorumSize;
+    private volatile Status status = Status.UNKNOWN;
 
-    QuorumState(int needed) {
-        this.needed = needed;
+    QuorumState(int quorumSize) {
+        this.quorumSize = quorumSize;
     }
 
     /**
      * Applies a new status of the Redis nodes. Returns an event for the listeners if the quorum was lost or regained.
      */
-    Optional<ElectionEvent> onNodes(List<NodeStatus> nodes) {
-        int voting = voting(nodes);
-        if (voting >= needed) {
-            boolean isRegained = quorum == Quorum.MISSED;
-            quorum = Quorum.REACHED;
+    Optional<ElectionEvent> onNodeStatus(List<NodeStatus> nodes) {
+        int voting = countVotingNodes(nodes);
+        if (voting >= quorumSize) {
+            boolean isRegained = status == Status.NOT_REACHED;
+            status = Status.REACHED;
             return isRegained ? Optional.of(new ElectionEvent.QuorumRegained()) : Optional.empty();
         }
         List<NodeFault> faults = nodes.stream()
                 .filter(node -> node.state() != NodeStatus.State.VOTING)
                 .map(node -> new NodeFault(node.address(), node.reason()))
                 .toList();
-        return quorum == Quorum.REACHED ? miss(new Acquisition.NoQuorum(voting, needed, faults)) : Optional.empty();
+        return status == Status.REACHED ? markQuorumLost(new Acquisition.NoQuorum(voting, quorumSize, faults)) : Optional.empty();
     }
 
     /**
@@ -48,23 +48,23 @@ final class QuorumState {
      * startup no node counts as voting yet, so only a failed attempt proves that the quorum is really missing.
      */
     Optional<ElectionEvent> onRefusal(Acquisition.NoQuorum refusal) {
-        return quorum == Quorum.UNKNOWN ? miss(refusal) : Optional.empty();
+        return status == Status.UNKNOWN ? markQuorumLost(refusal) : Optional.empty();
     }
 
-    private Optional<ElectionEvent> miss(Acquisition.NoQuorum refusal) {
-        quorum = Quorum.MISSED;
+    private Optional<ElectionEvent> markQuorumLost(Acquisition.NoQuorum refusal) {
+        status = Status.NOT_REACHED;
         return Optional.of(new ElectionEvent.NoQuorum(refusal));
     }
 
     /** Returns the leadership state of a process that does not lead: starting, following, or without a quorum. */
-    Leadership standby(List<NodeStatus> nodes, Optional<Holder> holder) {
-        if (voting(nodes) >= needed) {
+    Leadership nonLeaderState(List<NodeStatus> nodes, Optional<Holder> holder) {
+        if (countVotingNodes(nodes) >= quorumSize) {
             return new Leadership.Following(holder);
         }
-        return quorum == Quorum.UNKNOWN ? new Leadership.Starting() : new Leadership.NoQuorum(holder);
+        return status == Status.UNKNOWN ? new Leadership.Starting() : new Leadership.NoQuorum(holder);
     }
 
-    private static int voting(List<NodeStatus> nodes) {
+    private static int countVotingNodes(List<NodeStatus> nodes) {
         return (int) nodes.stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();

@@ -11,40 +11,40 @@ import java.util.function.BinaryOperator;
  * One pod's entry in the roster of a sharded lock. It is stored as space-separated fields, to which later versions may
  * append more.
  *
- * @param since when the pod joined, in microseconds by its own wall clock
+ * @param joinedAtMicros when the pod joined, in microseconds by its own wall clock
  * @param sequence increases with each change, so that readers can discard the older entry of a Redis node that missed a
  *     write
- * @param count the lock's shard count, as this pod is configured
- * @param owns a bit mask of the shards that the pod holds and is not handing over
- * @param awaits a bit mask of the shards that the pod is contending for
- * @param spareMillis the grace period for which the entry stays after the pod counts as lost. During it, the entry only
+ * @param shardCount the lock's shard count, as this pod is configured
+ * @param ownedShardMask a bit mask of the shards that the pod holds and is not handing over
+ * @param awaitedShardMask a bit mask of the shards that the pod is contending for
+ * @param gracePeriodMillis the grace period for which the entry stays after the pod counts as lost. During it, the entry only
  *     keeps out pods with a different shard count, because this pod's application may still be working
- * @param offset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock,
+ * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock,
  *     or runs an older version
  * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}; false for older versions
- * @param machine a hash that identifies the pod's Kubernetes node
+ * @param kubernetesNode a hash that identifies the pod's Kubernetes node
  */
 record RosterEntry(
         String pod,
-        String machine,
-        long since,
+        String kubernetesNode,
+        long joinedAtMicros,
         long sequence,
-        int count,
-        Stance stance,
-        long owns,
-        long awaits,
-        long spareMillis,
-        int offset,
+        int shardCount,
+        MemberState state,
+        long ownedShardMask,
+        long awaitedShardMask,
+        long gracePeriodMillis,
+        int roundRobinOffset,
         boolean isFailing) {
     static final int NO_OFFSET = -1;
 
-    private static final String FAILING = "failing";
+    private static final String FAILING_FLAG = "failing";
 
     private static final Comparator<RosterEntry> OLDEST_FIRST =
-            Comparator.comparingLong(RosterEntry::since).thenComparingLong(RosterEntry::sequence);
+            Comparator.comparingLong(RosterEntry::joinedAtMicros).thenComparingLong(RosterEntry::sequence);
 
     /** A pod's membership state. The names of the constants are part of the stored format. */
-    enum Stance {
+    enum MemberState {
         /** The pod is a member, and accepts more shards. */
         TAKES,
         /** The pod is a member that keeps its shards, but accepts no more. */
@@ -56,7 +56,7 @@ record RosterEntry(
     }
 
     /**
-     * Parses the format of {@link #text}, and ignores unknown trailing fields. Returns empty if the text is malformed.
+     * Parses the format of {@link #toText}, and ignores unknown trailing fields. Returns empty if the text is malformed.
      */
     static Optional<RosterEntry> parse(String text) {
         String[] words = text.split(" ", -1);
@@ -70,12 +70,12 @@ record RosterEntry(
                     Long.parseLong(words[2]),
                     Long.parseLong(words[3]),
                     Integer.parseInt(words[4]),
-                    Stance.valueOf(words[5]),
+                    MemberState.valueOf(words[5]),
                     Long.parseUnsignedLong(words[6], 16),
                     Long.parseUnsignedLong(words[7], 16),
                     Long.parseLong(words[8]),
                     words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_OFFSET,
-                    words.length > 10 && words[10].equals(FAILING)));
+                    words.length > 10 && words[10].equals(FAILING_FLAG)));
         } catch (IllegalArgumentException _) {
             return Optional.empty();
         }
@@ -83,60 +83,60 @@ record RosterEntry(
 
     /**
      * Returns the newest entry of each pod, sorted by pod name. A member that has not refreshed its entry in time is
-     * returned in the state {@link Stance#LEAVES}.
+     * returned in the state {@link MemberState#LEAVES}.
      *
-     * @param read the text of each entry, with its remaining TTL in milliseconds
+     * @param ttlMillisByEntry the text of each entry, with its remaining TTL in milliseconds
      */
-    static List<RosterEntry> newest(Map<String, Long> read) {
+    static List<RosterEntry> newestPerPod(Map<String, Long> ttlMillisByEntry) {
         Map<String, RosterEntry> pods = new TreeMap<>();
-        read.forEach((text, left) -> parse(text)
-                .map(entry -> entry.isMember() && left <= entry.spareMillis ? entry.lost() : entry)
+        ttlMillisByEntry.forEach((text, left) -> parse(text)
+                .map(entry -> entry.isMember() && left <= entry.gracePeriodMillis ? entry.asTimedOut() : entry)
                 .ifPresent(entry -> pods.merge(entry.pod, entry, BinaryOperator.maxBy(OLDEST_FIRST))));
         return List.copyOf(pods.values());
     }
 
-    private RosterEntry lost() {
-        return new RosterEntry(pod, machine, since, sequence, count, Stance.LEAVES, 0, 0, spareMillis, offset, false);
+    private RosterEntry asTimedOut() {
+        return new RosterEntry(pod, kubernetesNode, joinedAtMicros, sequence, shardCount, MemberState.LEAVES, 0, 0, gracePeriodMillis, roundRobinOffset, false);
     }
 
-    RosterEntry gone(int newCount) {
-        return new RosterEntry(pod, machine, since, sequence + 1, newCount, Stance.GONE, 0, 0, 0, offset, false);
+    RosterEntry asGone(int newCount) {
+        return new RosterEntry(pod, kubernetesNode, joinedAtMicros, sequence + 1, newCount, MemberState.GONE, 0, 0, 0, roundRobinOffset, false);
     }
 
-    RosterEntry next() {
+    RosterEntry withNextSequence() {
         return new RosterEntry(
-                pod, machine, since, sequence + 1, count, stance, owns, awaits, spareMillis, offset, isFailing);
+                pod, kubernetesNode, joinedAtMicros, sequence + 1, shardCount, state, ownedShardMask, awaitedShardMask, gracePeriodMillis, roundRobinOffset, isFailing);
     }
 
-    String text() {
+    String toText() {
         return pod
                 + ' '
-                + machine
+                + kubernetesNode
                 + ' '
-                + since
+                + joinedAtMicros
                 + ' '
                 + sequence
                 + ' '
-                + count
+                + shardCount
                 + ' '
-                + stance
+                + state
                 + ' '
-                + Long.toHexString(owns)
+                + Long.toHexString(ownedShardMask)
                 + ' '
-                + Long.toHexString(awaits)
+                + Long.toHexString(awaitedShardMask)
                 + ' '
-                + spareMillis
-                + (offset == NO_OFFSET && !isFailing ? "" : " " + offset)
-                + (isFailing ? " " + FAILING : "");
+                + gracePeriodMillis
+                + (roundRobinOffset == NO_OFFSET && !isFailing ? "" : " " + roundRobinOffset)
+                + (isFailing ? " " + FAILING_FLAG : "");
     }
 
     boolean isMember() {
-        return stance == Stance.TAKES || stance == Stance.FULL;
+        return state == MemberState.TAKES || state == MemberState.FULL;
     }
 
     /** Whether the pod's application may be working on a shard, now or soon. */
-    boolean mayWork() {
-        return spareMillis > 0;
+    boolean mayBeWorking() {
+        return gracePeriodMillis > 0;
     }
 
     /**
@@ -145,18 +145,18 @@ record RosterEntry(
      * expires.
      */
     long coveredLeaseMillis() {
-        return spareMillis / 2;
+        return gracePeriodMillis / 2;
     }
 
-    Plan.Sharer sharer() {
-        return new Plan.Sharer(pod, machine, since, stance == Stance.TAKES);
+    ShardPlan.Member toPlanMember() {
+        return new ShardPlan.Member(pod, kubernetesNode, joinedAtMicros, state == MemberState.TAKES);
     }
 
     boolean owns(int shard) {
-        return ((owns >>> shard) & 1) == 1;
+        return ((ownedShardMask >>> shard) & 1) == 1;
     }
 
     boolean awaits(int shard) {
-        return stance == Stance.TAKES && ((awaits >>> shard) & 1) == 1;
+        return state == MemberState.TAKES && ((awaitedShardMask >>> shard) & 1) == 1;
     }
 }

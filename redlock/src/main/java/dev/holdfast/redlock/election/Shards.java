@@ -44,14 +44,14 @@ public final class Shards implements AutoCloseable {
 
     private final String name;
     private final Redlock redlock;
-    private final Function<Lock, Election> electionOf;
+    private final Function<Lock, Election> electionFactory;
 
     /** One election per shard, for the largest shard count so far. Those beyond the current count stay idle. */
     private final List<Election> elections = new CopyOnWriteArrayList<>();
 
-    private final List<ObjIntConsumer<Election>> onElection = new ArrayList<>();
+    private final List<ObjIntConsumer<Election>> electionInitializers = new ArrayList<>();
     private final Roster roster;
-    private final ShardKeeper keeper;
+    private final ShardMembership membership;
     private final List<Runnable> observers = new CopyOnWriteArrayList<>();
     private volatile Lock settings;
     private volatile Optional<Duration> handOverTimeout = Optional.empty();
@@ -99,24 +99,24 @@ public final class Shards implements AutoCloseable {
             int count,
             String machine,
             Environment environment,
-            Function<Lock, Election> electionOf) {
+            Function<Lock, Election> electionFactory) {
         this.name = lock.name();
         this.redlock = redlock;
         this.settings = lock;
-        this.electionOf = electionOf;
+        this.electionFactory = electionFactory;
         this.roster = redlock.roster(lock);
         // Hash the Kubernetes node's name to keep the roster entry short. A collision only causes a needless second
         // standby.
-        String place = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
-        this.keeper = new ShardKeeper(
+        String nodeHash = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
+        this.membership = new ShardMembership(
                 environment,
                 roster,
-                new ShardKeeper.Self(redlock.holder(), place, count),
+                new ShardMembership.LocalPod(redlock.holder(), nodeHash, count),
                 electionsFor(count),
                 () -> settings.leaseDuration(),
                 this::notifyObservers);
-        elections.forEach(election -> election.countShards(count));
-        forEachElection((election, _) -> election.prolongOnlyIf(keeper::mayProlong));
+        elections.forEach(election -> election.setShardCount(count));
+        forEachElection((election, _) -> election.setProlongGuard(membership::mayProlong));
     }
 
     private void notifyObservers() {
@@ -130,14 +130,14 @@ public final class Shards implements AutoCloseable {
         }
 
         for (int shard = elections.size(); shard < count; shard++) {
-            Election election = electionOf.apply(settings.shard(shard));
+            Election election = electionFactory.apply(settings.shard(shard));
             elections.add(election);
-            election.limitHandOvers(handOverTimeout);
-            for (ObjIntConsumer<Election> action : onElection) {
+            election.setHandOverTimeout(handOverTimeout);
+            for (ObjIntConsumer<Election> action : electionInitializers) {
                 action.accept(election, shard);
             }
             if (isStarted) {
-                election.giveUp(ElectionEvent.Reason.HANDED_OVER, Plan.NOBODY);
+                election.handOverAndGoIdle(ElectionEvent.Reason.HANDED_OVER, ShardPlan.NO_POD);
                 election.start();
             }
         }
@@ -155,7 +155,7 @@ public final class Shards implements AutoCloseable {
      * list.
      */
     public List<Election> elections() {
-        return keeper.elections();
+        return membership.elections();
     }
 
     /**
@@ -163,23 +163,23 @@ public final class Shards implements AutoCloseable {
      * adds, before that one starts. The action must not block.
      */
     public synchronized void forEachElection(ObjIntConsumer<Election> action) {
-        onElection.add(action);
+        electionInitializers.add(action);
         IntStream.range(0, elections.size()).forEach(shard -> action.accept(elections.get(shard), shard));
     }
 
     /** Why this process gets no more shards; empty if no cause is known. */
     public Optional<Obstacle> obstacle() {
-        return keeper.obstacle();
+        return membership.obstacle();
     }
 
     /**
      * Whether the last poll of the roster showed another member. This process polls the roster while it takes part, and
      * during the backoff after a resignation.
      *
-     * @param thatTakes whether only members that accept more shards count
+     * @param mustAcceptShards whether only members that accept more shards count
      */
-    public boolean hasOtherMember(boolean thatTakes) {
-        return keeper.hasOtherMember(thatTakes);
+    public boolean hasOtherMember(boolean mustAcceptShards) {
+        return membership.hasOtherMember(mustAcceptShards);
     }
 
     /**
@@ -188,24 +188,24 @@ public final class Shards implements AutoCloseable {
      * @param minAge how long ago the member must have joined, comparing its wall clock with that of this process
      */
     public boolean hasHealthyMember(Duration minAge) {
-        return keeper.hasHealthyMember(minAge);
+        return membership.hasHealthyMember(minAge);
     }
 
     /**
      * Reports to the other members whether this process's work is failing. It does not affect the assignment of shards.
      */
     public void reportFailing(boolean isFailing) {
-        keeper.reportFailing(isFailing);
+        membership.reportFailing(isFailing);
     }
 
     /** How long this process keeps taking part after its application's last poll. */
     public Duration pollTimeout() {
-        return Presence.timeout(settings.leaseDuration());
+        return ShardDemand.pollTimeout(settings.leaseDuration());
     }
 
     /** Suspends or resumes this process's participation. While suspended, it hands all shards over and takes none. */
     public void suspend(boolean isSuspended) {
-        keeper.suspend(isSuspended);
+        membership.suspend(isSuspended);
         notifyObservers();
     }
 
@@ -214,12 +214,12 @@ public final class Shards implements AutoCloseable {
      * hand-overs do, because the lock resumes as soon as all shards are released.
      */
     public void expectResize(boolean isExpected) {
-        keeper.expectResize(isExpected);
+        membership.expectResize(isExpected);
     }
 
     /** Whether the last call of {@link #suspend} has suspended this process. */
     public boolean isSuspended() {
-        return keeper.isSuspended();
+        return membership.isSuspended();
     }
 
     /**
@@ -229,20 +229,20 @@ public final class Shards implements AutoCloseable {
      * @throws IllegalArgumentException unless the count is from 2 to {@link #MOST}
      */
     public void resize(int count) {
-        keeper.resize(electionsFor(count));
+        membership.resize(electionsFor(count));
     }
 
     /**
      * Sets the hand-over timeout of all shards: how long a shard that must move waits for its worker. See
-     * {@link Election#limitHandOvers}.
+     * {@link Election#setHandOverTimeout}.
      */
-    public void limitHandOvers(Optional<Duration> timeout) {
+    public void setHandOverTimeout(Optional<Duration> timeout) {
         handOverTimeout = timeout;
-        elections.forEach(election -> election.limitHandOvers(timeout));
+        elections.forEach(election -> election.setHandOverTimeout(timeout));
         notifyObservers();
     }
 
-    /** Whether {@link #limitHandOvers} has overridden the default hand-over timeout. */
+    /** Whether {@link #setHandOverTimeout} has overridden the default hand-over timeout. */
     public boolean hasHandOverTimeout() {
         return handOverTimeout.isPresent();
     }
@@ -254,12 +254,12 @@ public final class Shards implements AutoCloseable {
      *     process
      */
     public void spreadAfter(int shards) {
-        keeper.spreadAfter(shards);
+        membership.setRoundRobinOffset(shards);
     }
 
     /** Whether and how this process currently takes part in sharing the shards. */
     public Participation participation() {
-        return keeper.participation();
+        return membership.participation();
     }
 
     /** Adds an observer of {@link #participation}, {@link #isSuspended}, {@link #hasHandOverTimeout} and {@link #elections}. It runs on any thread after each change, and must not block. */
@@ -273,15 +273,15 @@ public final class Shards implements AutoCloseable {
      */
     public synchronized void start() {
         forEachElection((election, _) -> {
-            election.beginOnlyIf(keeper::mayBegin);
-            election.afterEachRelease(keeper::onHoldings);
+            election.setTermStartGuard(membership::tryAdmitLease);
+            election.afterEachRelease(membership::onHeldShardsChanged);
             election.observe(event -> {
                 if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.HandingOver) {
-                    keeper.onHoldings();
+                    membership.onHeldShardsChanged();
                 }
             });
         });
-        keeper.start();
+        membership.start();
         elections.forEach(Election::start);
         isStarted = true;
     }
@@ -295,7 +295,7 @@ public final class Shards implements AutoCloseable {
      * @return whether this poll starts the process's {@link #participation}
      */
     public boolean asked(boolean more) {
-        return keeper.change((presence, now) -> presence.asked(now, more, settings.leaseDuration()));
+        return membership.updateDemand((shardDemand, now) -> shardDemand.recordPoll(now, more, settings.leaseDuration()));
     }
 
     /**
@@ -305,11 +305,11 @@ public final class Shards implements AutoCloseable {
      * @return the action to run when the stream closes. That counts as a last poll
      */
     public Runnable follow() {
-        keeper.change((presence, _) -> presence.follow());
+        membership.updateDemand((shardDemand, _) -> shardDemand.onStreamOpened());
         AtomicBoolean follows = new AtomicBoolean(true);
         return () -> {
             if (follows.getAndSet(false)) {
-                keeper.change(Presence::unfollow);
+                membership.updateDemand(ShardDemand::onStreamClosed);
             }
         };
     }
@@ -321,7 +321,7 @@ public final class Shards implements AutoCloseable {
      * @param standDown the minimum backoff, during which polls do not rejoin the roster; one second if empty
      */
     public void handOver(Optional<Duration> standDown) {
-        keeper.change((presence, now) -> presence.resign(now, standDown.orElse(QueuePlace.STAND_DOWN)));
+        membership.updateDemand((shardDemand, now) -> shardDemand.resign(now, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
     }
 
     /**
@@ -329,7 +329,7 @@ public final class Shards implements AutoCloseable {
      * holds.
      */
     public void takeNoMore() {
-        keeper.change((presence, _) -> presence.end());
+        membership.updateDemand((shardDemand, _) -> shardDemand.markShuttingDown());
     }
 
     /**
@@ -337,11 +337,11 @@ public final class Shards implements AutoCloseable {
      *
      * @throws IllegalArgumentException in the same cases as {@link Election#change}
      */
-    public synchronized void change(Lock terms) {
-        redlock.check(terms);
+    public synchronized void change(Lock newSettings) {
+        redlock.check(newSettings);
         IntStream.range(0, elections.size())
-                .forEach(shard -> elections.get(shard).change(terms.shard(shard)));
-        settings = terms;
+                .forEach(shard -> elections.get(shard).change(newSettings.shard(shard)));
+        settings = newSettings;
     }
 
     /**
@@ -352,8 +352,8 @@ public final class Shards implements AutoCloseable {
      *     respond. It never completes before {@link #start}
      */
     public CompletableFuture<Void> stop() {
-        keeper.change((presence, _) -> presence.stop());
-        return keeper.gone().copy();
+        membership.updateDemand((shardDemand, _) -> shardDemand.stop());
+        return membership.leftRoster().copy();
     }
 
     /**
@@ -363,7 +363,7 @@ public final class Shards implements AutoCloseable {
     @Override
     public void close() {
         CompletableFuture<Void> gone = stop();
-        elections.forEach(Election::end);
+        elections.forEach(Election::closeAsync);
         Tick began = redlock.now();
         Supplier<Duration> left =
                 () -> ElectionState.RELEASE_TIMEOUT.minusNanos(redlock.now().mostSince(began));

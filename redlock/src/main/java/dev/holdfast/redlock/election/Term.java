@@ -22,66 +22,66 @@ final class Term {
      * The maximum validity that one response grants by default. It limits the duration of a hand-over that waits for no
      * worker, even with long leases.
      */
-    static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
+    static final Duration MAX_GRANTED_VALIDITY = Duration.ofSeconds(10);
 
     /**
      * The default time for which a hand-over waits for a worker. It equals Kubernetes' default termination grace
      * period.
      */
-    static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
+    static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** The first field of a serialized {@link Note}. An incompatible format needs a different value. */
-    private static final String FORM = "term1";
+    /** The first field of a serialized {@link SavedState}. An incompatible format needs a different value. */
+    private static final String FORMAT_VERSION = "term1";
 
-    private static final String OF = " shards=";
-    private static final String WORKER = " worker=";
-    private static final String LEAVING = " leaving=";
-    private static final String KEPT = " kept=";
+    private static final String SHARDS_FIELD_PREFIX = " shards=";
+    private static final String WORKER_FIELD_PREFIX = " worker=";
+    private static final String HAND_OVER_START_FIELD_PREFIX = " leaving=";
+    private static final String RESERVATION_FIELD_PREFIX = " kept=";
 
     /**
      * The valid worker ids. They contain no spaces, so that they cannot be mistaken for another field of the saved
      * state.
      */
-    private static final Pattern WORKER_NAME = Pattern.compile("[\\w-]{1,64}");
+    private static final Pattern WORKER_NAME_PATTERN = Pattern.compile("[\\w-]{1,64}");
 
     /** The maximum length of a successor's name that is saved. No holder has a longer name. */
-    private static final int LONGEST_SUCCESSOR = 317;
+    private static final int MAX_SUCCESSOR_NAME_LENGTH = 317;
 
     final Lease lease;
-    final Instant since;
-    private final int shards;
+    final Instant startedAt;
+    private final int shardCount;
 
-    private @Nullable Reason reason;
+    private @Nullable Reason endReason;
     private Departure departure = Departure.IN_ORDER;
     private String successor = "";
-    private Duration standDown = Duration.ZERO;
+    private Duration campaignBackoff = Duration.ZERO;
     private String worker = "";
-    private @Nullable Tick leavingSince;
-    private Optional<Tick> keptSince = Optional.empty();
+    private @Nullable Tick handOverStartedAt;
+    private Optional<Tick> workerReservedAt = Optional.empty();
     private boolean mayBeProlonged = true;
 
-    private Term(Lease lease, Instant since, int shards) {
-        this.shards = shards;
+    private Term(Lease lease, Instant since, int shardCount) {
+        this.shardCount = shardCount;
         this.lease = lease;
-        this.since = since;
+        this.startedAt = since;
     }
 
-    static Term begin(Lease lease, Instant since, int shards) {
-        Term term = new Term(lease, since, shards);
+    static Term begin(Lease lease, Instant since, int shardCount) {
+        Term term = new Term(lease, since, shardCount);
         term.save();
         return term;
     }
 
     /** Restores a term from the state that an earlier process saved with the lease. */
-    static Term resume(Lease lease, Note note) {
-        Term term = new Term(lease, note.since, note.shards);
-        term.reason = note.reason.orElse(null);
-        term.departure = note.departure;
-        term.successor = note.successor;
-        term.standDown = note.standDown;
-        term.worker = note.worker;
-        term.leavingSince = note.leavingSince.orElse(null);
-        term.keptSince = note.keptSince;
+    static Term resume(Lease lease, SavedState savedState) {
+        Term term = new Term(lease, savedState.startedAt, savedState.shardCount);
+        term.endReason = savedState.endReason.orElse(null);
+        term.departure = savedState.departure;
+        term.successor = savedState.successor;
+        term.campaignBackoff = savedState.campaignBackoff;
+        term.worker = savedState.worker;
+        term.handOverStartedAt = savedState.handOverStartedAt.orElse(null);
+        term.workerReservedAt = savedState.workerReservedAt;
         return term;
     }
 
@@ -89,17 +89,17 @@ final class Term {
      * Records a request to end the term, and returns whether it is the first. The term keeps the first reason, the last
      * named successor and the longest backoff.
      */
-    synchronized boolean leave(Reason why, String to, Duration standDownFor, Tick now) {
-        boolean isFirst = reason == null;
+    synchronized boolean requestEnd(Reason why, String to, Duration backoff, Tick now) {
+        boolean isFirst = endReason == null;
         if (isFirst) {
-            reason = why;
-            leavingSince = now;
+            endReason = why;
+            handOverStartedAt = now;
         }
         if (why == Reason.UNHEALTHY) {
             departure = Departure.VANISHED; // The application may still be working.
         }
         successor = to.isEmpty() ? successor : to;
-        standDown = standDown.compareTo(standDownFor) < 0 ? standDownFor : standDown;
+        campaignBackoff = campaignBackoff.compareTo(backoff) < 0 ? backoff : campaignBackoff;
         save();
         return isFirst;
     }
@@ -111,7 +111,7 @@ final class Term {
 
     synchronized void assign(String to) {
         if (!worker.equals(to)) {
-            if (!WORKER_NAME.matcher(to).matches()) {
+            if (!WORKER_NAME_PATTERN.matcher(to).matches()) {
                 throw new IllegalArgumentException(
                         "worker \"" + to + "\": use 1 to 64 letters, digits, hyphens and underscores");
             }
@@ -129,13 +129,13 @@ final class Term {
      *
      * @param since the time of the worker's last poll; empty if the worker has stopped
      */
-    synchronized void keep(Optional<Tick> since) {
-        keptSince = since;
+    synchronized void reserveForWorker(Optional<Tick> since) {
+        workerReservedAt = since;
         save();
     }
 
-    synchronized Duration keptFor(Tick now) {
-        return keptSince
+    synchronized Duration remainingWorkerReservation(Tick now) {
+        return workerReservedAt
                 .map(since -> lease.leaseDuration().minusNanos(now.leastSince(since)))
                 .filter(Duration::isPositive)
                 .orElse(Duration.ZERO);
@@ -145,12 +145,12 @@ final class Term {
      * The time left until the hand-over times out; negative if it has. Older sidecars did not save the start of a
      * hand-over, so the first call sets it if it is missing.
      */
-    synchronized Duration handOverLeft(Duration timeout, Tick now) {
-        if (leavingSince == null) {
-            leavingSince = now;
+    synchronized Duration remainingHandOverTime(Duration timeout, Tick now) {
+        if (handOverStartedAt == null) {
+            handOverStartedAt = now;
             save();
         }
-        return timeout.minusNanos(now.mostSince(leavingSince));
+        return timeout.minusNanos(now.mostSince(handOverStartedAt));
     }
 
     synchronized void stopProlonging() {
@@ -160,18 +160,18 @@ final class Term {
     synchronized boolean mayBeProlonged() {
         return mayBeProlonged
                 && departure == Departure.IN_ORDER
-                && (reason == Reason.RESIGNED || reason == Reason.HANDED_OVER || reason == Reason.FEWER_HOLDERS);
+                && (endReason == Reason.RESIGNED || endReason == Reason.HANDED_OVER || endReason == Reason.FEWER_HOLDERS);
     }
 
     private void save() {
-        String to = successor.length() > LONGEST_SUCCESSOR ? "" : successor;
-        Optional<Tick> leaving = Optional.ofNullable(leavingSince).filter(_ -> !worker.isEmpty());
-        lease.save(new Note(since, reason(), departure, standDown, to, worker, leaving, keptSince, shards).toText());
+        String to = successor.length() > MAX_SUCCESSOR_NAME_LENGTH ? "" : successor;
+        Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !worker.isEmpty());
+        lease.save(new SavedState(startedAt, endReason(), departure, campaignBackoff, to, worker, leaving, workerReservedAt, shardCount).toText());
     }
 
     /** The first reason for which the term was requested to end; empty if there has been no such request. */
-    synchronized Optional<Reason> reason() {
-        return Optional.ofNullable(reason);
+    synchronized Optional<Reason> endReason() {
+        return Optional.ofNullable(endReason);
     }
 
     synchronized Departure departure() {
@@ -183,60 +183,60 @@ final class Term {
         return successor;
     }
 
-    synchronized Duration standDown() {
-        return standDown;
+    synchronized Duration campaignBackoff() {
+        return campaignBackoff;
     }
 
     /**
      * The state of a term that is saved with its lease, and its text format.
      *
      * <p>Older versions parse the fields after the successor as part of the successor's name, which then matches no
-     * waiter. Version 0.0.5 parses {@code keptSince} as part of {@code leavingSince}, which it then treats as unknown.
+     * waiter. Version 0.0.5 parses {@code workerReservedAt} as part of {@code handOverStartedAt}, which it then treats as unknown.
      *
      * @param worker the id of the assigned worker; empty if there is none or it is unknown
-     * @param shards the lock's shard count; 0 if the lock has no shards or the count is unknown
+     * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown
      */
-    record Note(
-            Instant since,
-            Optional<Reason> reason,
+    record SavedState(
+            Instant startedAt,
+            Optional<Reason> endReason,
             Departure departure,
-            Duration standDown,
+            Duration campaignBackoff,
             String successor,
             String worker,
-            Optional<Tick> leavingSince,
-            Optional<Tick> keptSince,
-            int shards) {
+            Optional<Tick> handOverStartedAt,
+            Optional<Tick> workerReservedAt,
+            int shardCount) {
         String toText() {
             return String.join(
                     " ",
-                    FORM,
-                    since.toString(),
-                    reason.map(Reason::name).orElse(""),
+                    FORMAT_VERSION,
+                    startedAt.toString(),
+                    endReason.map(Reason::name).orElse(""),
                     departure.name(),
-                    standDown.toString(),
+                    campaignBackoff.toString(),
                     successor
-                            + (worker.isEmpty() ? "" : WORKER + worker)
-                            + (leavingSince.isPresent() || keptSince.isPresent() ? LEAVING : "")
-                            + leavingSince.map(Tick::toText).orElse("")
-                            + keptSince.map(tick -> KEPT + tick.toText()).orElse("")
-                            + (shards == 0 ? "" : OF + shards));
+                            + (worker.isEmpty() ? "" : WORKER_FIELD_PREFIX + worker)
+                            + (handOverStartedAt.isPresent() || workerReservedAt.isPresent() ? HAND_OVER_START_FIELD_PREFIX : "")
+                            + handOverStartedAt.map(Tick::toText).orElse("")
+                            + workerReservedAt.map(tick -> RESERVATION_FIELD_PREFIX + tick.toText()).orElse("")
+                            + (shardCount == 0 ? "" : SHARDS_FIELD_PREFIX + shardCount));
         }
 
         /**
          * Parses the format of {@link #toText}. Returns empty for any other format, or for a reason that this version
          * does not know.
          */
-        static Optional<Note> parse(String text) {
+        static Optional<SavedState> parse(String text) {
             String[] parts = text.split(" ", 6);
-            if (parts.length < 6 || !parts[0].equals(FORM)) {
+            if (parts.length < 6 || !parts[0].equals(FORMAT_VERSION)) {
                 return Optional.empty();
             }
-            String[] last = parts[5].split(OF, 2);
-            String[] kept = last[0].split(KEPT, 2);
-            String[] leaving = kept[0].split(LEAVING, 2);
-            String[] names = leaving[0].split(WORKER, 2);
+            String[] last = parts[5].split(SHARDS_FIELD_PREFIX, 2);
+            String[] kept = last[0].split(RESERVATION_FIELD_PREFIX, 2);
+            String[] leaving = kept[0].split(HAND_OVER_START_FIELD_PREFIX, 2);
+            String[] names = leaving[0].split(WORKER_FIELD_PREFIX, 2);
             try {
-                return Optional.of(new Note(
+                return Optional.of(new SavedState(
                         Instant.parse(parts[1]),
                         parts[2].isEmpty() ? Optional.empty() : Optional.of(Reason.valueOf(parts[2])),
                         Departure.valueOf(parts[3]),

@@ -86,7 +86,7 @@ class ActiveTermTest {
     @ParameterizedTest
     @CsvSource({"12", "50"})
     void handOverWaitsUntilItsTimeout(int seconds) {
-        leader.limitHandOvers(Optional.of(ofSeconds(seconds)));
+        leader.setHandOverTimeout(Optional.of(ofSeconds(seconds)));
         beginHandOver();
 
         assertAbout(keepStopping(term), ofSeconds(seconds));
@@ -132,7 +132,7 @@ class ActiveTermTest {
         ActiveTerm kept = leader.term().orElseThrow();
         kept.assign("w1");
         kept.promise();
-        kept.keep();
+        kept.reserveForWorker();
         leader.handOver(kept.fencingToken(), "pod-b");
         return kept;
     }
@@ -150,7 +150,7 @@ class ActiveTermTest {
         ActiveTerm kept = keptTerm(ofSeconds(60), Optional.empty());
         nodes.advance(ofMillis(15_200));
 
-        kept.stopKeeping();
+        kept.cancelWorkerReservation();
 
         assertAbout(untilStandbyLeads(), LOCK_DELAY);
     }
@@ -160,7 +160,7 @@ class ActiveTermTest {
     void handOverKeepsItsLimitWithASilentWorker(Consumer<Election> limit) {
         keptTerm(ofSeconds(60), Optional.empty());
         limit.accept(leader);
-        nodes.advance(Term.LONGEST_PROMISE.plus(STEP));
+        nodes.advance(Term.MAX_GRANTED_VALIDITY.plus(STEP));
 
         assertThat(leader.term()).isEmpty();
     }
@@ -247,7 +247,7 @@ class ActiveTermTest {
     void validityThatHasEndedIsNotProlonged() {
         beginHandOver();
         nodes.advance(STEP);
-        var lease = leader.lease().orElseThrow();
+        var lease = leader.heldLease().orElseThrow();
         // Keeps the lease, as a release does that waits for its listeners.
         leader.addListener(_ -> new CompletableFuture<>());
         nodes.advance(term.promisedFor().plus(STEP));

@@ -28,34 +28,34 @@ class ReleasedTermNoteTest {
             throws IOException {
         String text = new ReleasedLeases(version).note(lock);
 
-        Term.Note note = Term.Note.parse(text).orElseThrow();
+        Term.SavedState savedState = Term.SavedState.parse(text).orElseThrow();
 
-        assertThat(note.since()).isEqualTo(since);
-        assertThat(note.shards()).isEqualTo(shards);
-        assertThat(note.worker()).isEqualTo(worker);
-        assertThat(note.toText()).isEqualTo(text);
+        assertThat(savedState.startedAt()).isEqualTo(since);
+        assertThat(savedState.shardCount()).isEqualTo(shards);
+        assertThat(savedState.worker()).isEqualTo(worker);
+        assertThat(savedState.toText()).isEqualTo(text);
     }
 
     /** The time limits how long the hand-over waits for a worker that is still stopping. */
     @Test
     void noteOfAHandOverSaysWhenItBegan() throws IOException {
-        Term.Note note =
-                Term.Note.parse(new ReleasedLeases("eaf571bc").note("workers")).orElseThrow();
+        Term.SavedState savedState =
+                Term.SavedState.parse(new ReleasedLeases("eaf571bc").note("workers")).orElseThrow();
 
-        assertThat(note.reason()).map(Enum::name).hasValue("RESIGNED");
-        assertThat(note.successor()).isEmpty();
-        assertThat(note.leavingSince()).hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
+        assertThat(savedState.endReason()).map(Enum::name).hasValue("RESIGNED");
+        assertThat(savedState.successor()).isEmpty();
+        assertThat(savedState.handOverStartedAt()).hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
     }
 
     @Test
     void noteSaysWhenItsWorkerLastPolledWithAndWithoutAHandOver() throws IOException {
         ReleasedLeases leases = new ReleasedLeases("bfff8980");
-        Term.Note held = Term.Note.parse(leases.note("payments")).orElseThrow();
-        Term.Note leaving = Term.Note.parse(leases.note("reports")).orElseThrow();
+        Term.SavedState held = Term.SavedState.parse(leases.note("payments")).orElseThrow();
+        Term.SavedState leaving = Term.SavedState.parse(leases.note("reports")).orElseThrow();
 
-        assertThat(held.leavingSince()).isEmpty();
-        assertThat(held.keptSince()).hasValue(new Tick(771_641_329_241L, 771_641_329_711L, 771_342_096_924L));
-        assertThat(leaving.leavingSince()).hasValue(new Tick(772_962_087_853L, 772_962_088_175L, 772_662_855_119L));
-        assertThat(leaving.keptSince()).hasValue(new Tick(772_942_857_981L, 772_942_858_027L, 772_643_625_094L));
+        assertThat(held.handOverStartedAt()).isEmpty();
+        assertThat(held.workerReservedAt()).hasValue(new Tick(771_641_329_241L, 771_641_329_711L, 771_342_096_924L));
+        assertThat(leaving.handOverStartedAt()).hasValue(new Tick(772_962_087_853L, 772_962_088_175L, 772_662_855_119L));
+        assertThat(leaving.workerReservedAt()).hasValue(new Tick(772_942_857_981L, 772_942_858_027L, 772_643_625_094L));
     }
 }

@@ -105,7 +105,7 @@ class RestartTest {
         Election next = new Sidecar(LOCK).election;
         next.resume().join();
 
-        assertThat(next.term().map(ActiveTerm::hasPromised)).contains(hasAsked);
+        assertThat(next.term().map(ActiveTerm::hasGrantedValidity)).contains(hasAsked);
     }
 
     @Test
@@ -210,7 +210,7 @@ class RestartTest {
 
     @Test
     void noteHasTheWholeHandOver() {
-        var note = new Term.Note(
+        var savedState = new Term.SavedState(
                 Instant.parse("2026-01-02T03:04:05.000006Z"),
                 Optional.of(Reason.UNHEALTHY),
                 Departure.VANISHED,
@@ -222,17 +222,17 @@ class RestartTest {
                 0);
         String released = "term1 2026-01-02T03:04:05.000006Z UNHEALTHY VANISHED PT7S pod b";
 
-        assertThat(note.toText()).isEqualTo(released);
-        assertThat(Term.Note.parse(released)).contains(note);
+        assertThat(savedState.toText()).isEqualTo(released);
+        assertThat(Term.SavedState.parse(released)).contains(savedState);
         assertThat(List.of("", released.replace("term1", "term2"), released.replace("UNHEALTHY", "NEW_REASON")))
-                .allMatch(text -> Term.Note.parse(text).isEmpty());
+                .allMatch(text -> Term.SavedState.parse(text).isEmpty());
     }
 
     /** Version fe749976 reads the text before " shards=" as the successor, and refuses anything but a number after it. */
     @ParameterizedTest
     @CsvSource({"pod-b, 0, pod-b worker=w-1 leaving=1;2;-3", "'', 16, ' worker=w-1 leaving=1;2;-3 shards=16'"})
     void noteHasItsWorkerWhereOlderVersionsReadTheSuccessor(String successor, int shards, String end) {
-        var note = new Term.Note(
+        var savedState = new Term.SavedState(
                 Instant.parse("2026-01-02T03:04:05Z"),
                 Optional.of(Reason.HANDED_OVER),
                 Departure.IN_ORDER,
@@ -244,8 +244,8 @@ class RestartTest {
                 shards);
         String text = "term1 2026-01-02T03:04:05Z HANDED_OVER IN_ORDER PT1S " + end.replace(';', ',');
 
-        assertThat(note.toText()).isEqualTo(text);
-        assertThat(Term.Note.parse(text)).contains(note);
+        assertThat(savedState.toText()).isEqualTo(text);
+        assertThat(Term.SavedState.parse(text)).contains(savedState);
     }
 
     /** Version 0.0.5 reads a time that it cannot parse as unknown, and would take any other place for the worker or the successor. */
@@ -253,11 +253,11 @@ class RestartTest {
     void noteHasTheLastPollAfterTheBeginningOfTheHandOver() {
         String text = "term1 2026-01-02T03:04:05Z  IN_ORDER PT0S  worker=w-1 leaving= kept=1,2,3 shards=4";
 
-        Term.Note note = Term.Note.parse(text).orElseThrow();
+        Term.SavedState savedState = Term.SavedState.parse(text).orElseThrow();
 
-        assertThat(note.keptSince()).contains(new Tick(1, 2, 3));
-        assertThat(note.leavingSince()).isEmpty();
-        assertThat(note.toText()).isEqualTo(text);
+        assertThat(savedState.workerReservedAt()).contains(new Tick(1, 2, 3));
+        assertThat(savedState.handOverStartedAt()).isEmpty();
+        assertThat(savedState.toText()).isEqualTo(text);
         assertThat(Tick.parse(" kept=1,2,3")).isEmpty();
     }
 
@@ -266,7 +266,7 @@ class RestartTest {
         Sidecar first = new Sidecar(LOCK);
         long token = first.lead().fencingToken();
         first.election.term().orElseThrow().assign("w1");
-        first.election.term().orElseThrow().keep();
+        first.election.term().orElseThrow().reserveForWorker();
         first.election.promise();
         first.election.handOver(token, "pod-b");
         await().until(() -> first.leading().handingOver());
@@ -276,13 +276,13 @@ class RestartTest {
         Sidecar next = new Sidecar(LOCK);
         assertThat(next.election.resume().join()).isTrue();
 
-        TermView view = (TermView) next.election.term().orElseThrow();
+        ActiveTermHandle view = (ActiveTermHandle) next.election.term().orElseThrow();
         Duration promised = view.promisedFor();
         assertThat(view.worker()).isEqualTo("w1");
         assertThat(view.term().successor()).isEqualTo("pod-b");
-        assertThat(view.term().handOverLeft(Term.HAND_OVER_TIMEOUT, afterBeginning))
+        assertThat(view.term().remainingHandOverTime(Term.DEFAULT_HAND_OVER_TIMEOUT, afterBeginning))
                 .isLessThan(Duration.ofSeconds(30));
-        assertThat(view.term().keptFor(afterBeginning)).isPositive().isLessThan(LOCK.leaseDuration());
+        assertThat(view.term().remainingWorkerReservation(afterBeginning)).isPositive().isLessThan(LOCK.leaseDuration());
         assertThat(view.prolong()).isGreaterThan(promised);
     }
 
@@ -290,12 +290,12 @@ class RestartTest {
     @CsvSource({"16, 16, true", "0, 16, true", "16, 32, false"})
     void shardIsNotResumedUnderAnotherNumber(int before, int now, boolean isResumed) {
         Sidecar first = new Sidecar(LOCK);
-        first.election.countShards(before);
+        first.election.setShardCount(before);
         first.lead();
         first.die();
 
         Sidecar next = new Sidecar(LOCK);
-        next.election.countShards(now);
+        next.election.setShardCount(now);
 
         assertThat(next.election.resume().join()).isEqualTo(isResumed);
     }

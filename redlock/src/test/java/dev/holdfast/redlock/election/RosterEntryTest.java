@@ -2,7 +2,7 @@ package dev.holdfast.redlock.election;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.election.RosterEntry.Stance;
+import dev.holdfast.redlock.election.RosterEntry.MemberState;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -22,7 +22,7 @@ class RosterEntryTest {
                 random.nextLong(Long.MAX_VALUE),
                 random.nextLong(Long.MAX_VALUE),
                 random.nextInt(2, Shards.MOST + 1),
-                List.of(Stance.values()).get(random.nextInt(Stance.values().length)),
+                List.of(MemberState.values()).get(random.nextInt(MemberState.values().length)),
                 random.nextLong(),
                 random.nextLong(),
                 random.nextInt(1_200_000),
@@ -30,23 +30,23 @@ class RosterEntryTest {
                 random.nextBoolean());
     }
 
-    private static RosterEntry entry(String pod, long since, long sequence, Stance stance) {
-        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
+    private static RosterEntry entry(String pod, long since, long sequence, MemberState memberState) {
+        return new RosterEntry(pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
     }
 
     /** Other versions read this text. */
     @Test
     void textHasItsReleasedForm() {
-        assertThat(entry("a", 5, 7, Stance.TAKES).text()).isEqualTo("a m 5 7 64 TAKES 8000000000000000 2 20000");
+        assertThat(entry("a", 5, 7, MemberState.TAKES).toText()).isEqualTo("a m 5 7 64 TAKES 8000000000000000 2 20000");
     }
 
     /** Released versions read the tenth word as an offset if it has only digits, and ignore all later words. */
     @Test
     void failingPodAppendsAWordAfterTheOffset() {
         RosterEntry failing =
-                new RosterEntry("a", "m", 5, 7, 64, Stance.FULL, 1, 0, SPARE, RosterEntry.NO_OFFSET, true);
+                new RosterEntry("a", "m", 5, 7, 64, MemberState.FULL, 1, 0, SPARE, RosterEntry.NO_OFFSET, true);
 
-        assertThat(failing.text()).isEqualTo("a m 5 7 64 FULL 1 0 20000 -1 failing");
+        assertThat(failing.toText()).isEqualTo("a m 5 7 64 FULL 1 0 20000 -1 failing");
     }
 
     @Test
@@ -54,8 +54,8 @@ class RosterEntryTest {
         for (int i = 0; i < 1000; i++) {
             RosterEntry entry = any();
 
-            assertThat(RosterEntry.parse(entry.text())).contains(entry);
-            assertThat(RosterEntry.parse(entry.text() + " more words")).contains(entry);
+            assertThat(RosterEntry.parse(entry.toText())).contains(entry);
+            assertThat(RosterEntry.parse(entry.toText() + " more words")).contains(entry);
         }
     }
 
@@ -63,7 +63,7 @@ class RosterEntryTest {
     void damagedTextIsNoEntryOrOneThatCanBeWrittenAgain() {
         int refused = 0;
         for (int i = 0; i < 3000; i++) {
-            StringBuilder text = new StringBuilder(any().text());
+            StringBuilder text = new StringBuilder(any().toText());
             int at = random.nextInt(text.length());
             text.replace(
                     at,
@@ -74,7 +74,7 @@ class RosterEntryTest {
             if (entry == null) {
                 refused++;
             } else {
-                assertThat(RosterEntry.parse(entry.text())).contains(entry);
+                assertThat(RosterEntry.parse(entry.toText())).contains(entry);
             }
         }
         assertThat(refused).isBetween(1500, 2999);
@@ -82,18 +82,18 @@ class RosterEntryTest {
 
     @Test
     void laterJoinCountsAndThenTheLaterChange() {
-        RosterEntry restarted = entry("a", 2, 1, Stance.FULL);
-        RosterEntry changed = entry("b", 1, 10, Stance.GONE);
+        RosterEntry restarted = entry("a", 2, 1, MemberState.FULL);
+        RosterEntry changed = entry("b", 1, 10, MemberState.GONE);
         long left = SPARE + 1;
 
-        assertThat(RosterEntry.newest(Map.of(
-                        entry("a", 1, 9, Stance.TAKES).text(),
+        assertThat(RosterEntry.newestPerPod(Map.of(
+                        entry("a", 1, 9, MemberState.TAKES).toText(),
                         left,
-                        restarted.text(),
+                        restarted.toText(),
                         left,
-                        entry("b", 1, 9, Stance.TAKES).text(),
+                        entry("b", 1, 9, MemberState.TAKES).toText(),
                         left,
-                        changed.text(),
+                        changed.toText(),
                         left,
                         "no entry",
                         left)))
@@ -102,21 +102,21 @@ class RosterEntryTest {
 
     @Test
     void podThatHasNotWrittenInTimeOwnsNothingButKeepsItsCount() {
-        RosterEntry lost = RosterEntry.newest(
-                        Map.of(entry("a", 1, 1, Stance.TAKES).text(), SPARE))
+        RosterEntry lost = RosterEntry.newestPerPod(
+                        Map.of(entry("a", 1, 1, MemberState.TAKES).toText(), SPARE))
                 .getFirst();
 
         assertThat(lost)
                 .isEqualTo(
-                        new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
+                        new RosterEntry("a", "m", 1, 1, 64, MemberState.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
     }
 
     @Test
     void eachShardHasItsBitAndOnlyAPodThatTakesAwaitsOne() {
-        RosterEntry takes = entry("a", 1, 1, Stance.TAKES);
+        RosterEntry takes = entry("a", 1, 1, MemberState.TAKES);
 
         assertThat(IntStream.range(0, 64).filter(takes::owns)).containsExactly(63);
         assertThat(IntStream.range(0, 64).filter(takes::awaits)).containsExactly(1);
-        assertThat(entry("a", 1, 1, Stance.FULL).awaits(1)).isFalse();
+        assertThat(entry("a", 1, 1, MemberState.FULL).awaits(1)).isFalse();
     }
 }

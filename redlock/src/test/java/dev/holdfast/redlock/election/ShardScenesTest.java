@@ -38,7 +38,7 @@ class ShardScenesTest {
             ShardSimulation run = new ShardSimulation(seed);
             for (int pod = 0; pod < pods; pod++) {
                 // The first two pods share a machine.
-                run.start(new ShardKeeper.Self("old-" + pod, "m" + Math.max(1, pod), count), notificationMode);
+                run.start(new ShardMembership.LocalPod("old-" + pod, "m" + Math.max(1, pod), count), notificationMode);
                 run.nodes.advance(run.randomMillis(0, 200));
             }
             run.awaitBalanced(ofSeconds(30));
@@ -96,7 +96,7 @@ class ShardScenesTest {
         play("rollout of 3", SEEDS, 3, 16, notificationMode, run -> {
             for (VirtualPod old : shuffled(run)) {
                 run.nodes.advance(run.randomMillis(5000, 20_000));
-                run.start("new-" + old.self.pod(), 16, notificationMode);
+                run.start("new-" + old.localPod.pod(), 16, notificationMode);
                 run.nodes.advance(run.randomMillis(50, 1000));
                 old.stop();
             }
@@ -111,7 +111,7 @@ class ShardScenesTest {
         play("rollout of 3 clients", SEEDS, 3, 12, NotificationMode.FOLLOWS, run -> {
             for (VirtualPod old : shuffled(run)) {
                 run.nodes.advance(run.randomMillis(5000, 20_000));
-                run.start("new-" + old.self.pod(), 12, NotificationMode.FOLLOWS);
+                run.start("new-" + old.localPod.pod(), 12, NotificationMode.FOLLOWS);
                 run.nodes.advance(run.randomMillis(500, 1000));
                 old.requestShards(false);
                 old.workers.forEach(VirtualWorker::finish);
@@ -128,7 +128,7 @@ class ShardScenesTest {
     void newPodThatStallsForHalfASecondStillGetsTheShardsOfTheOldOne() {
         play("rollout with a stall", SEEDS, 3, 16, NotificationMode.FOLLOWS, run -> {
             for (VirtualPod old : shuffled(run)) {
-                VirtualPod next = run.start("new-" + old.self.pod(), 16, NotificationMode.FOLLOWS);
+                VirtualPod next = run.start("new-" + old.localPod.pod(), 16, NotificationMode.FOLLOWS);
                 run.nodes.advance(run.randomMillis(500, 1000));
                 next.process.setFrozen(true);
                 old.stop();
@@ -149,7 +149,7 @@ class ShardScenesTest {
                 old.stop();
                 run.await("the pod has ended", ofSeconds(11), () -> !old.process.isAlive());
                 run.nodes.advance(run.randomMillis(5000, 20_000));
-                run.start(old.self, notificationMode);
+                run.start(old.localPod, notificationMode);
                 run.nodes.advance(run.randomMillis(50, 1000));
             }
             awaitEven(run, levelling(notificationMode));

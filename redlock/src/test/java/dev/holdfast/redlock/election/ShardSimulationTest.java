@@ -203,7 +203,7 @@ class ShardSimulationTest {
         VirtualPod first = run.start("old", 16, NotificationMode.POLLS);
         run.awaitBalanced(ofSeconds(1));
         first.kill();
-        VirtualPod second = run.start(first.self, NotificationMode.POLLS);
+        VirtualPod second = run.start(first.localPod, NotificationMode.POLLS);
         run.nodes.advance(ofSeconds(1));
         second.stop();
 
@@ -225,7 +225,7 @@ class ShardSimulationTest {
         run.nodes.advance(ofMinutes(5));
         if (sidecarRestarts) {
             old.kill();
-            old = run.start(old.self, NotificationMode.FOLLOWS);
+            old = run.start(old.localPod, NotificationMode.FOLLOWS);
             run.nodes.advance(ofSeconds(1));
         }
 
@@ -327,7 +327,7 @@ class ShardSimulationTest {
         private void start(String name) {
             int shards = hasTwoCounts && random.nextBoolean() ? 2 * count : count;
             NotificationMode notificationMode = random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS;
-            run.start(new ShardKeeper.Self(name, "m" + random.nextInt(3), shards), notificationMode);
+            run.start(new ShardMembership.LocalPod(name, "m" + random.nextInt(3), shards), notificationMode);
         }
 
         private void strike(VirtualPod pod) {
@@ -339,7 +339,7 @@ class ShardSimulationTest {
                 case 3 -> pod.kill();
                 case 4 -> { // Its sidecar starts again, without saved leases.
                     pod.kill();
-                    run.start(pod.self, NotificationMode.FOLLOWS);
+                    run.start(pod.localPod, NotificationMode.FOLLOWS);
                 }
                 case 5 -> forAWhile(pod.process::setFrozen);
                 case 6 -> forAWhile(pod.process::setCutOff);

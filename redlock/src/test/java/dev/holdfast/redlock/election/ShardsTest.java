@@ -168,7 +168,7 @@ class ShardsTest {
         AtomicInteger tries = new AtomicInteger();
         List<ElectionEvent> events = new CopyOnWriteArrayList<>();
         try (Election election = new Election(cluster.client("a"), LOCK)) {
-            election.beginOnlyIf(_ -> tries.incrementAndGet() > 0 && mayBegin.get());
+            election.setTermStartGuard(_ -> tries.incrementAndGet() > 0 && mayBegin.get());
             election.observe(events::add);
             election.start();
 

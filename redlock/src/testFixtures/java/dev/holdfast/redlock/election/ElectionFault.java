@@ -18,8 +18,8 @@ public enum ElectionFault {
             case RELEASES_BEFORE_LISTENERS_END ->
                 new ElectionState(redlock, lock, driver) {
                     @Override
-                    void onPromisesEnded(Term term) {
-                        endTerm(term, term.reason().orElseThrow());
+                    void onValidityEnded(Term term) {
+                        endTerm(term, term.endReason().orElseThrow());
                         onListenersFinished(term);
                     }
                 };

@@ -24,7 +24,7 @@ final class ShardSimulation {
 
     final VirtualNodes nodes;
 
-    /** A deliberate mistake: pods skip {@link ShardKeeper#mayBegin}. */
+    /** A deliberate mistake: pods skip {@link ShardMembership#tryAdmitLease}. */
     boolean skipsBeginCheck;
 
     /** The lease duration of pods that start from now on. */
@@ -47,11 +47,11 @@ final class ShardSimulation {
 
     /** A pod on a machine of its own, whose application asks from now on. */
     VirtualPod start(String name, int count, NotificationMode notificationMode) {
-        return start(new ShardKeeper.Self(name, name, count), notificationMode);
+        return start(new ShardMembership.LocalPod(name, name, count), notificationMode);
     }
 
-    VirtualPod start(ShardKeeper.Self self, NotificationMode notificationMode) {
-        VirtualPod pod = new VirtualPod(this, self, notificationMode);
+    VirtualPod start(ShardMembership.LocalPod localPod, NotificationMode notificationMode) {
+        VirtualPod pod = new VirtualPod(this, localPod, notificationMode);
         pods.add(pod);
         pod.start();
         return pod;
@@ -120,7 +120,7 @@ final class ShardSimulation {
         for (VirtualPod other : pods) {
             boolean works = other.workers.stream()
                     .anyMatch(worker -> worker.shardCount != 0 && worker.shardCount != pod.shardCount() && worker.mayWork());
-            check(!works, pod, shard, "beside work under another count in " + other.self.pod());
+            check(!works, pod, shard, "beside work under another count in " + other.localPod.pod());
             if (other != pod && shard < other.workers.size()) {
                 check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");
             }
@@ -136,7 +136,7 @@ final class ShardSimulation {
     private void check(boolean holds, VirtualPod pod, int shard, String otherwise) {
         if (!holds) {
             throw new AssertionError("seed %d, at %d ms: %s acquired shard %d, %s; %s"
-                    .formatted(seed, nodes.now() / 1_000_000, pod.self.pod(), shard, otherwise, running()));
+                    .formatted(seed, nodes.now() / 1_000_000, pod.localPod.pod(), shard, otherwise, running()));
         }
     }
 

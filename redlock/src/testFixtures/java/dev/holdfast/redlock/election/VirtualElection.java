@@ -46,22 +46,22 @@ public final class VirtualElection implements ElectionDriver {
 
     /** The lease of the present term, if it is still valid. */
     public Optional<Lease> lease() {
-        return election.lease();
+        return election.heldLease();
     }
 
     /** How the lease is about to be released. Call it while listeners receive {@link ElectionEvent.Lost}. */
     public Lease.Departure departure() {
-        return ((ElectionPhase.Releasing) state.phase()).ended().departure();
+        return ((ElectionPhase.Releasing) state.phase()).endedTerm().departure();
     }
 
     @Override
     public void start(ElectionState started) {
-        started.resumption()
+        started.resumeResult()
                 .orElse(CompletableFuture.completedFuture(false))
                 .thenRun(() -> process.after(0, () -> {
                     if (!hasBegun) {
                         hasBegun = true;
-                        run(started::begin);
+                        run(started::continueResumedTerm);
                     }
                 }));
     }
@@ -102,7 +102,7 @@ public final class VirtualElection implements ElectionDriver {
     }
 
     @Override
-    public boolean isInInput() {
+    public boolean isOnEventLoop() {
         return isInInput;
     }
 

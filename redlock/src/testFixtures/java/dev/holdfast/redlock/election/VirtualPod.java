@@ -24,7 +24,7 @@ final class VirtualPod {
     static final String LOCK = "orders";
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
-    final ShardKeeper.Self self;
+    final ShardMembership.LocalPod localPod;
     final VirtualNodes nodes;
     final VirtualProcess process;
     final NotificationMode notificationMode;
@@ -42,20 +42,20 @@ final class VirtualPod {
     private final Redlock redlock;
     private boolean hangs;
 
-    VirtualPod(ShardSimulation simulation, ShardKeeper.Self self, NotificationMode notificationMode) {
+    VirtualPod(ShardSimulation simulation, ShardMembership.LocalPod localPod, NotificationMode notificationMode) {
         Lock lock = Lock.named(LOCK, simulation.lease);
         this.simulation = simulation;
-        this.self = self;
+        this.localPod = localPod;
         this.notificationMode = notificationMode;
         this.nodes = simulation.nodes;
         this.startedAt = nodes.now();
         this.process = new VirtualProcess(nodes);
-        this.redlock = nodes.client(self.pod(), ShardSimulation.MAX_LEASE_DURATION, process);
+        this.redlock = nodes.client(localPod.pod(), ShardSimulation.MAX_LEASE_DURATION, process);
         this.shards = new Shards(
                 redlock,
                 lock,
-                self.count(),
-                self.machine(),
+                localPod.shardCount(),
+                localPod.kubernetesNode(),
                 process,
                 shard -> new VirtualElection(redlock, shard, process, simulation.fault).election);
         shards.forEachElection((election, shard) -> workers.add(new VirtualWorker(simulation, this, shard, election)));
@@ -69,7 +69,7 @@ final class VirtualPod {
     void start() {
         shards.start();
         if (simulation.skipsBeginCheck) {
-            shards.elections().forEach(election -> election.beginOnlyIf(_ -> true));
+            shards.elections().forEach(election -> election.setTermStartGuard(_ -> true));
         }
         if (notificationMode == NotificationMode.FOLLOWS) {
             shards.follow();
@@ -123,12 +123,12 @@ final class VirtualPod {
     int heldShardCount() {
         return (int) shards.elections().stream()
                 .filter(shard -> process.isAlive()
-                        && shard.lease().filter(Lease::isPromising).isPresent())
+                        && shard.heldLease().filter(Lease::isPromising).isPresent())
                 .count();
     }
 
     @Override
     public String toString() {
-        return self.pod() + " has " + heldShardCount() + " of " + shardCount() + ", " + shards.participation();
+        return localPod.pod() + " has " + heldShardCount() + " of " + shardCount() + ", " + shards.participation();
     }
 }

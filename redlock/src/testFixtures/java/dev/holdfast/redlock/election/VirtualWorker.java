@@ -36,7 +36,7 @@ final class VirtualWorker {
     /** After its sidecar's death, the application may work for as long as was promised. */
     boolean mayWork() {
         return pod.nodes.now() < Math.max(validUntil, listensUntil)
-                || (pod.process.isAlive() && election.lease().isPresent());
+                || (pod.process.isAlive() && election.heldLease().isPresent());
     }
 
     void poll() {

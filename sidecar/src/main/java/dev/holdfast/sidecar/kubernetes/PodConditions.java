@@ -188,7 +188,7 @@ public final class PodConditions implements OwnPod {
             flags.add(Flag.SUPERVISED);
         }
         flags.addAll(ofPriority);
-        if (election.standsDown()) {
+        if (election.isInLongBackoff()) {
             flags.remove(Flag.ASKING); // Otherwise the operator would report that a worker waits in vain.
         }
         return flags;

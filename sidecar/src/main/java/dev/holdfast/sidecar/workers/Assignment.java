@@ -102,7 +102,7 @@ final class Assignment {
 
     void stopKeeping(long now) {
         keptUntil = Math.min(keptUntil, now);
-        term.stopKeeping();
+        term.cancelWorkerReservation();
     }
 
     /** Whether a worker may still have validity for this term. */

@@ -173,12 +173,12 @@ public class Workers {
             resumed.phase = Phase.UNKNOWN;
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
-                resumed.keptUntil = after(term.keptFor());
+                resumed.keptUntil = after(term.remainingWorkerReservation());
                 resumed.assignedAt = host.now() - AT_ONCE;
                 resumed.dueAt = host.now();
                 history = saved == History.NONE ? History.LASTING : saved;
             }
-            if (term.hasPromised()) {
+            if (term.hasGrantedValidity()) {
                 callers.assumeRequest();
             }
             assignments.put(term, resumed);
@@ -300,8 +300,8 @@ public class Workers {
 
     /** Reserves the term for its worker for one lease duration from now. */
     void keep(Assignment it) {
-        it.term.keep();
-        it.keptUntil = after(it.term.keptFor());
+        it.term.reserveForWorker();
+        it.keptUntil = after(it.term.remainingWorkerReservation());
     }
 
     /**

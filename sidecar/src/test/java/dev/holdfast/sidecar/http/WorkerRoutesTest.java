@@ -108,7 +108,7 @@ class WorkerRoutesTest {
     void pollReportsTheSettingsThatApply() throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG)) {
             JsonObject usual = pod.worker("a").poll();
-            pod.election.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+            pod.election.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
 
             assertThat(usual.getLong("leaseDurationMs")).isEqualTo(LONG.toMillis());
             assertThat(usual.getLong("handOverTimeoutMs")).isEqualTo(30_000);
@@ -365,7 +365,7 @@ class WorkerRoutesTest {
         try (ShardedPod pod = shardedPod()) {
             assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(30_000);
 
-            pod.shards.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+            pod.shards.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
 
             assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(300_000);
         }

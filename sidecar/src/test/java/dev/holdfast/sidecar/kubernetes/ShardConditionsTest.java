@@ -45,7 +45,7 @@ class ShardConditionsTest {
             assertThat(report.shards().getLast().token())
                     .isEqualTo(((Leadership.Leading) four.elections().getLast().leadership()).fencingToken());
 
-            four.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+            four.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
             a.shows("True Held with handOverTimeout, holds 4 of 4 shards of orders");
 
             eight.follow();

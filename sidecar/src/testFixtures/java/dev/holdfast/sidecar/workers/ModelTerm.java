@@ -88,7 +88,7 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
-    public boolean hasPromised() {
+    public boolean hasGrantedValidity() {
         return promisedUntil > 0;
     }
 
@@ -106,17 +106,17 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
-    public void keep() {
+    public void reserveForWorker() {
         keptUntil = lock.millis + lock.lease;
     }
 
     @Override
-    public void stopKeeping() {
+    public void cancelWorkerReservation() {
         keptUntil = 0;
     }
 
     @Override
-    public Duration keptFor() {
+    public Duration remainingWorkerReservation() {
         return Duration.ofMillis(Math.max(0, keptUntil - lock.millis));
     }
 

@@ -230,7 +230,7 @@ final class WorkerSimulation {
         crashForgottenAt = 0;
         if (isUpgrade) {
             lock.held.forEach(term -> term.worker = "");
-            lock.held.forEach(ModelTerm::stopKeeping);
+            lock.held.forEach(ModelTerm::cancelWorkerReservation);
             lock.history = History.NONE;
             lock.status = Status.UNUSED;
             hasHadWorkers = false;

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /** Implements {@link ActiveTerm}: a thread-safe handle to one term, for callers outside the election's event loop. */
-record TermView(ElectionState state, Term term) implements ActiveTerm {
+record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public long fencingToken() {
@@ -29,7 +29,7 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public Duration promise() {
-        return isCurrent() ? term.lease.promise(Term.LONGEST_PROMISE) : Duration.ZERO;
+        return isCurrent() ? term.lease.promise(Term.MAX_GRANTED_VALIDITY) : Duration.ZERO;
     }
 
     @Override
@@ -38,15 +38,15 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     }
 
     @Override
-    public boolean hasPromised() {
+    public boolean hasGrantedValidity() {
         return term.lease.hasGrantedValidity();
     }
 
     @Override
     public Duration prolong() {
-        if (term.reason().isPresent() && state.mayProlong(term)) {
-            Duration left = term.handOverLeft(state.handOverTimeout, state.redlock.now());
-            term.lease.prolong(left.compareTo(Term.LONGEST_PROMISE) < 0 ? left : Term.LONGEST_PROMISE);
+        if (term.endReason().isPresent() && state.mayProlong(term)) {
+            Duration left = term.remainingHandOverTime(state.handOverTimeout, state.redlock.now());
+            term.lease.prolong(left.compareTo(Term.MAX_GRANTED_VALIDITY) < 0 ? left : Term.MAX_GRANTED_VALIDITY);
         }
         return promise();
     }
@@ -57,18 +57,18 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     }
 
     @Override
-    public void keep() {
-        term.keep(Optional.of(state.redlock.now()));
+    public void reserveForWorker() {
+        term.reserveForWorker(Optional.of(state.redlock.now()));
     }
 
     @Override
-    public void stopKeeping() {
-        term.keep(Optional.empty());
+    public void cancelWorkerReservation() {
+        term.reserveForWorker(Optional.empty());
     }
 
     @Override
-    public Duration keptFor() {
-        return term.keptFor(state.redlock.now());
+    public Duration remainingWorkerReservation() {
+        return term.remainingWorkerReservation(state.redlock.now());
     }
 
     @Override

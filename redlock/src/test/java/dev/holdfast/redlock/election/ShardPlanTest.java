@@ -1,10 +1,10 @@
 package dev.holdfast.redlock.election;
 
-import static dev.holdfast.redlock.election.Plan.NOBODY;
+import static dev.holdfast.redlock.election.ShardPlan.NO_POD;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.SampleSize;
-import dev.holdfast.redlock.election.Plan.Sharer;
+import dev.holdfast.redlock.election.ShardPlan.Member;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IntSummaryStatistics;
@@ -16,13 +16,13 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Properties of the plan, for random pods and owners. */
-class PlanTest {
+class ShardPlanTest {
 
     private static final int SEEDS = SampleSize.of(300, 20_000);
 
-    private record Case(Random random, List<Sharer> members, List<String> owners) {
-        Plan plan() {
-            return new Plan(members, owners);
+    private record Case(Random random, List<Member> members, List<String> owners) {
+        ShardPlan plan() {
+            return new ShardPlan(members, owners);
         }
 
         IntStream shards() {
@@ -33,7 +33,7 @@ class PlanTest {
             return members.stream().anyMatch(member -> member.pod().equals(pod));
         }
 
-        Sharer member(String pod) {
+        Member member(String pod) {
             return members.stream()
                     .filter(member -> member.pod().equals(pod))
                     .findAny()
@@ -45,13 +45,13 @@ class PlanTest {
     private static void forAll(boolean allTake, Consumer<Case> property) {
         for (int seed = 0; seed < SEEDS; seed++) {
             Random random = new Random(seed * 7919L);
-            List<Sharer> members = IntStream.range(0, random.nextInt(1, random.nextInt(4) == 0 ? 70 : 9))
-                    .mapToObj(pod -> new Sharer(
+            List<Member> members = IntStream.range(0, random.nextInt(1, random.nextInt(4) == 0 ? 70 : 9))
+                    .mapToObj(pod -> new Member(
                             "p" + pod, "m" + random.nextInt(3), random.nextInt(5), allTake || random.nextInt(3) > 0))
                     .toList();
             int owning = random.nextInt(1, members.size() + 3);
             List<String> owners = IntStream.range(0, random.nextInt(2, Shards.MOST + 1))
-                    .mapToObj(_ -> random.nextInt(8) == 0 ? NOBODY : "p" + random.nextInt(owning))
+                    .mapToObj(_ -> random.nextInt(8) == 0 ? NO_POD : "p" + random.nextInt(owning))
                     .toList();
             try {
                 property.accept(new Case(random, members, owners));
@@ -64,7 +64,7 @@ class PlanTest {
     @Test
     void levelledPlanGivesEachShardAnOwnerAndIsEvenToWithinOne() {
         forAll(true, any -> {
-            List<String> planned = any.plan().levelled();
+            List<String> planned = any.plan().rebalance();
             IntSummaryStatistics loads = any.members.stream()
                     .mapToInt(member -> Collections.frequency(planned, member.pod()))
                     .summaryStatistics();
@@ -86,7 +86,7 @@ class PlanTest {
                             + Math.min(
                                     any.owners.size() % any.members.size(),
                                     loads.stream().filter(load -> load > least).count());
-            List<String> planned = any.plan().levelled();
+            List<String> planned = any.plan().rebalance();
 
             assertThat(any.shards()
                             .filter(shard -> planned.get(shard).equals(any.owners.get(shard)))
@@ -98,8 +98,8 @@ class PlanTest {
     @Test
     void fillingMovesNoShardThatHasAnOwner() {
         forAll(false, any -> {
-            List<String> planned = any.plan().filled();
-            boolean isTaken = any.members.stream().anyMatch(Sharer::takes);
+            List<String> planned = any.plan().assignUnowned();
+            boolean isTaken = any.members.stream().anyMatch(Member::acceptsShards);
 
             any.shards().forEach(shard -> {
                 if (any.isMember(any.owners.get(shard))) {
@@ -114,18 +114,18 @@ class PlanTest {
     /** Each shard that moves is still with its owner, or on its way, or has arrived. At last all have arrived. */
     @Test
     void planStaysTheSameWhileItIsCarriedOut() {
-        for (Function<Plan, List<String>> rule : List.<Function<Plan, List<String>>>of(Plan::filled, Plan::levelled)) {
+        for (Function<ShardPlan, List<String>> rule : List.<Function<ShardPlan, List<String>>>of(ShardPlan::assignUnowned, ShardPlan::rebalance)) {
             forAll(false, any -> {
                 List<String> planned = rule.apply(any.plan());
                 List<String> halfWay = any.shards()
                         .mapToObj(shard -> planned.get(shard).equals(any.owners.get(shard))
                                 ? planned.get(shard)
-                                : List.of(any.owners.get(shard), NOBODY, planned.get(shard))
+                                : List.of(any.owners.get(shard), NO_POD, planned.get(shard))
                                         .get(any.random.nextInt(3)))
                         .toList();
 
-                assertThat(rule.apply(new Plan(any.members, halfWay))).isEqualTo(planned);
-                assertThat(rule.apply(new Plan(any.members, planned))).isEqualTo(planned);
+                assertThat(rule.apply(new ShardPlan(any.members, halfWay))).isEqualTo(planned);
+                assertThat(rule.apply(new ShardPlan(any.members, planned))).isEqualTo(planned);
             });
         }
     }
@@ -133,15 +133,15 @@ class PlanTest {
     @Test
     void orderOfThePodsDoesNotMatter() {
         forAll(false, any -> {
-            List<Sharer> shuffled = new ArrayList<>(any.members);
+            List<Member> shuffled = new ArrayList<>(any.members);
             Collections.shuffle(shuffled, any.random);
 
-            assertThat(all(new Plan(shuffled, any.owners))).isEqualTo(all(any.plan()));
+            assertThat(all(new ShardPlan(shuffled, any.owners))).isEqualTo(all(any.plan()));
         });
     }
 
-    private static List<List<String>> all(Plan plan) {
-        return List.of(plan.filled(), plan.levelled(), plan.standbys(), plan.secondStandbys());
+    private static List<List<String>> all(ShardPlan plan) {
+        return List.of(plan.assignUnowned(), plan.rebalance(), plan.standbys(), plan.secondStandbys());
     }
 
     @Test
@@ -151,7 +151,7 @@ class PlanTest {
                 assertThat(any.shards()
                                 .filter(shard -> !planned.get(shard).equals(any.owners.get(shard)))
                                 .mapToObj(planned::get))
-                        .allMatch(pod -> pod.equals(NOBODY) || any.member(pod).takes());
+                        .allMatch(pod -> pod.equals(NO_POD) || any.member(pod).acceptsShards());
             }
         });
     }
@@ -159,9 +159,9 @@ class PlanTest {
     @Test
     void standbyIsThePodThatGetsTheShardWhenItsOwnerHasGone() {
         forAll(false, any -> {
-            List<Sharer> rest = new ArrayList<>(any.members);
+            List<Member> rest = new ArrayList<>(any.members);
             String gone = rest.remove(any.random.nextInt(rest.size())).pod();
-            List<String> after = new Plan(rest, any.owners).filled();
+            List<String> after = new ShardPlan(rest, any.owners).assignUnowned();
             List<String> standbys = any.plan().standbys();
 
             any.shards()
@@ -177,12 +177,12 @@ class PlanTest {
             List<String> second = any.plan().secondStandbys();
 
             any.shards().filter(shard -> any.isMember(any.owners.get(shard))).forEach(shard -> {
-                String machine = any.member(any.owners.get(shard)).machine();
+                String machine = any.member(any.owners.get(shard)).kubernetesNode();
                 boolean hasOther = any.members.stream()
-                        .anyMatch(member -> !member.machine().equals(machine));
+                        .anyMatch(member -> !member.kubernetesNode().equals(machine));
                 assertThat(List.of(first.get(shard), second.get(shard)))
                         .filteredOn(pod ->
-                                any.isMember(pod) && !any.member(pod).machine().equals(machine))
+                                any.isMember(pod) && !any.member(pod).kubernetesNode().equals(machine))
                         .hasSize(hasOther ? 1 : 0);
             });
         });
@@ -190,9 +190,9 @@ class PlanTest {
 
     @Test
     void youngestOfEqualPodsGetsTheOddShard() {
-        List<Sharer> members = List.of(new Sharer("old", "m", 1, true), new Sharer("young", "m", 2, true));
+        List<Member> members = List.of(new Member("old", "m", 1, true), new Member("young", "m", 2, true));
 
-        assertThat(new Plan(members, List.of("old", "young", NOBODY)).filled())
+        assertThat(new ShardPlan(members, List.of("old", "young", NO_POD)).assignUnowned())
                 .containsExactly("old", "young", "young");
     }
 }

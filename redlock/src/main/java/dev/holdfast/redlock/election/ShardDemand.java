@@ -10,75 +10,75 @@ import org.jspecify.annotations.Nullable;
  * Tracks whether the local application wants shards. The application joins by polling or by opening an event stream,
  * and leaves by resigning or by no longer polling. Not thread-safe.
  */
-final class Presence {
+final class ShardDemand {
 
     /**
      * An application loses its shards when it has not polled for this long, or for one lease duration if that is
      * longer.
      */
-    private static final Duration SILENCE = Duration.ofSeconds(10);
+    private static final Duration MIN_POLL_TIMEOUT = Duration.ofSeconds(10);
 
-    private @Nullable Tick askedAt;
-    private int followers;
-    private boolean wantsMore = true;
-    private boolean isEnding;
+    private @Nullable Tick lastPollAt;
+    private int openStreams;
+    private boolean wantsMoreShards = true;
+    private boolean isShuttingDown;
     private boolean isPaused;
 
     /**
      * The number of consecutive polls that arrived after the poll timeout, when the pod had already lost its shards.
      */
-    private int latePolls;
+    private int consecutiveLatePolls;
 
     private boolean isStopped;
     private @Nullable Tick resignedAt;
-    private Duration standDown = Duration.ZERO;
+    private Duration resignBackoff = Duration.ZERO;
 
-    void asked(Tick now, boolean more, Duration lease) {
-        boolean isLate = askedAt != null
-                && followers == 0
-                && now.leastSince(askedAt) >= timeout(lease).toNanos();
-        latePolls = isLate ? latePolls + 1 : 0;
-        askedAt = now;
-        wantsMore = more;
+    void recordPoll(Tick now, boolean more, Duration lease) {
+        boolean isLate = lastPollAt != null
+                && openStreams == 0
+                && now.leastSince(lastPollAt) >= pollTimeout(lease).toNanos();
+        consecutiveLatePolls = isLate ? consecutiveLatePolls + 1 : 0;
+        lastPollAt = now;
+        wantsMoreShards = more;
     }
 
-    static Duration timeout(Duration lease) {
-        return lease.compareTo(SILENCE) > 0 ? lease : SILENCE;
+    static Duration pollTimeout(Duration lease) {
+        return lease.compareTo(MIN_POLL_TIMEOUT) > 0 ? lease : MIN_POLL_TIMEOUT;
     }
 
-    void pause(boolean now) {
-        isPaused = now;
+    void setPaused(boolean paused) {
+        isPaused = paused;
     }
 
     /** Why the pod gets no more shards, if the cause is the application's behavior or the pod's shutdown. */
     Optional<Shards.Obstacle> obstacle() {
-        if (isEnding || isStopped) {
+        if (isShuttingDown || isStopped) {
             return Optional.of(Shards.Obstacle.ENDING);
         }
         if (resignedAt != null) {
             return Optional.of(Shards.Obstacle.RESIGNED);
         }
-        if (!wantsMore) {
+        if (!wantsMoreShards) {
             return Optional.of(Shards.Obstacle.WANTS_NO_MORE);
         }
-        return latePolls > 0 ? Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM) : Optional.empty();
+        return consecutiveLatePolls > 0 ? Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM) : Optional.empty();
     }
 
-    void follow() {
-        followers++;
-        latePolls = 0;
+    void onStreamOpened() {
+        openStreams++;
+        consecutiveLatePolls = 0;
     }
 
     /**
      * Records that an event stream has closed. That counts as a poll, so that the application has time to reconnect.
      */
-    void unfollow(Tick now) {
-        followers--;
-        askedAt = now;
+    void onStreamClosed(Tick now) {
+        openStreams--;
+        lastPollAt = now;
     }
 
-    void end() {
-        isEnding = true;
+    void markShuttingDown() {
+        isShuttingDown = true;
     }
 
     void stop() {
@@ -89,19 +89,19 @@ final class Presence {
         return isStopped;
     }
 
-    void resign(Tick now, Duration standDownFor) {
+    void resign(Tick now, Duration backoff) {
         resignedAt = now;
-        standDown = standDownFor;
+        resignBackoff = backoff;
     }
 
     /**
      * Clears a resignation once its backoff has passed. Call it while the pod holds no shard. The application must then
      * poll again to rejoin.
      */
-    void onNothingHeld(Tick now) {
-        if (resignedAt != null && Duration.ofNanos(now.leastSince(resignedAt)).compareTo(standDown) >= 0) {
+    void clearExpiredResignation(Tick now) {
+        if (resignedAt != null && Duration.ofNanos(now.leastSince(resignedAt)).compareTo(resignBackoff) >= 0) {
             resignedAt = null;
-            askedAt = null;
+            lastPollAt = null;
         }
     }
 
@@ -113,30 +113,30 @@ final class Presence {
      * How many more nanoseconds the pod takes part without another poll. It is 0 if the pod does not take part, and
      * {@link Long#MAX_VALUE} while an event stream is open.
      */
-    long left(Tick now, Duration lease) {
+    long remainingParticipationNanos(Tick now, Duration lease) {
         if (isStopped || isPaused || resignedAt != null) {
             return 0;
         }
-        if (followers > 0) {
+        if (openStreams > 0) {
             return Long.MAX_VALUE;
         }
-        long silence = timeout(lease).toNanos();
-        return askedAt == null ? 0 : Math.max(0, silence - now.leastSince(askedAt));
+        long timeoutNanos = pollTimeout(lease).toNanos();
+        return lastPollAt == null ? 0 : Math.max(0, timeoutNanos - now.leastSince(lastPollAt));
     }
 
     /**
      * Whether the pod accepts more shards. One late poll is tolerated, because the application may have restarted.
      * After two in a row, it polls too rarely to use the shards that it would take from other pods.
      */
-    boolean takes() {
-        return wantsMore && !isEnding && latePolls < 2;
+    boolean acceptsShards() {
+        return wantsMoreShards && !isShuttingDown && consecutiveLatePolls < 2;
     }
 
     /**
      * The reason with which the pod gives up its shards when it does not take part. A poll timeout counts as
      * {@link Reason#UNHEALTHY}, because the unresponsive application may still be working.
      */
-    Reason whyAbsent() {
+    Reason leaveReason() {
         if (isStopped) {
             return Reason.STOPPED;
         }

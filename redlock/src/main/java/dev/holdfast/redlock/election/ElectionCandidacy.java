@@ -1,0 +1,111 @@
+package dev.holdfast.redlock.election;
+
+import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.Tick;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds an election's priority, preference rank and campaign backoff, and applies them to its contender in the lock's
+ * wait queue. Only the election's event loop may call its methods, except for {@link #priority} and
+ * {@link #isInLongBackoff}.
+ */
+final class ElectionCandidacy {
+
+    /** The default backoff before a process campaigns again after it has given up the lock. */
+    static final Duration DEFAULT_BACKOFF = Duration.ofSeconds(1);
+
+    private final Redlock redlock;
+    private final ElectionDriver driver;
+    private volatile Standing priority = Standing.WORKS;
+    private boolean isRequestingLock;
+    private int preferenceRank;
+    private Duration backoff = Duration.ZERO;
+    private Tick backoffStartedAt;
+
+    /** Whether more than {@link #DEFAULT_BACKOFF} of the current campaign's backoff is left. */
+    private volatile boolean isInLongBackoff;
+
+    private @Nullable Contender campaigningContender;
+
+    ElectionCandidacy(Redlock redlock, ElectionDriver driver) {
+        this.redlock = redlock;
+        this.driver = driver;
+        this.backoffStartedAt = redlock.now();
+    }
+
+    Standing priority() {
+        return priority;
+    }
+
+    boolean isInLongBackoff() {
+        return isInLongBackoff;
+    }
+
+    void setPriority(Standing newPriority, boolean isRequesting) {
+        if (priority != newPriority || isRequestingLock != isRequesting) {
+            priority = newPriority;
+            isRequestingLock = isRequesting;
+            applyPriority();
+        }
+    }
+
+    void setPreferenceRank(int rank) {
+        if (preferenceRank != rank) {
+            preferenceRank = rank;
+            applyPriority();
+        }
+    }
+
+    /** Starts a backoff: for this long from now, contenders that are started leave the lock to other processes. */
+    void startBackoff(Duration duration) {
+        backoff = duration;
+        backoffStartedAt = redlock.now();
+    }
+
+    /** Starts a contender after the remaining backoff, and keeps its priority up to date until {@link #endCampaign}. */
+    void startCampaign(Contender contender) {
+        campaigningContender = contender;
+        Duration left = backoff.minusNanos(redlock.now().leastSince(backoffStartedAt));
+        isInLongBackoff = left.compareTo(DEFAULT_BACKOFF) > 0;
+        applyPriority();
+        contender.start(left);
+        if (isInLongBackoff) {
+            driver.submitAfter(new CompletableFuture<>(), left.minus(DEFAULT_BACKOFF), () -> onLongBackoffEnding(contender));
+        }
+    }
+
+    void endCampaign() {
+        campaigningContender = null;
+        isInLongBackoff = false;
+    }
+
+    /**
+     * Starts a contender that only watches the lock. It gets the lowest priority, so that other processes do not take
+     * it for a better candidate.
+     */
+    void startWatching(Contender contender) {
+        contender.stand(Standing.LEAVING, preferenceRank);
+        contender.start(Contender.FOREVER);
+    }
+
+    private void onLongBackoffEnding(Contender contender) {
+        if (contender == campaigningContender) {
+            isInLongBackoff = false;
+            applyPriority();
+        }
+    }
+
+    /**
+     * Applies the current priority to the campaigning contender. During a long backoff it gets the lowest priority, so
+     * that no holder hands over to a process that would not take the lock.
+     */
+    private void applyPriority() {
+        if (campaigningContender != null) {
+            campaigningContender.stand(isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, isRequestingLock);
+        }
+    }
+}

@@ -1,0 +1,547 @@
+package dev.holdfast.redlock.election;
+
+import static java.util.concurrent.TimeUnit.MICROSECONDS;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Roster;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.RosterEntry.MemberState;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains this pod's membership in the roster of a sharded lock while its application wants shards. It polls the
+ * roster, refreshes the pod's entry with each poll, and has {@link ShardPlanExecutor} act on the result. If no quorum stores
+ * the entry, the last plan stays in effect for one lease. Thread-safe, and never blocks.
+ *
+ * <p>Pods with different shard counts must not work at the same time. So a pod reads the roster before it writes its
+ * entry, and again with the write, and stays out if it finds a different count. Of two such pods, at most one joins.
+ */
+final class ShardMembership {
+
+    /**
+     * How long the membership must be unchanged before shards are rebalanced. In a rollout, the next old pod usually
+     * stops sooner, which avoids needless moves.
+     */
+    private static final Duration REBALANCE_DELAY = Duration.ofSeconds(5);
+
+    private static final Duration POLL_INTERVAL_AFTER_CHANGE = Duration.ofMillis(100);
+    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(250);
+    private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(2);
+    private static final int POLLS_PER_LEASE = 8;
+
+    /** The number of poll intervals after which a pod that has not refreshed its entry no longer counts as a member. */
+    private static final int MEMBER_TIMEOUT_POLLS = 3;
+
+    private final Environment environment;
+    private final Roster roster;
+    private final Supplier<Duration> leaseDuration;
+    private final Runnable onParticipationChanged;
+    private final ShardDemand shardDemand = new ShardDemand();
+    private final CompletableFuture<Void> leftRoster = new CompletableFuture<>();
+    private volatile Participation participation = new Participation.Absent();
+
+    /** One election per shard, for the current shard count. */
+    private volatile List<Election> elections;
+
+    /**
+     * The elections for a new shard count, to which this pod switches once it has left the roster; null if no resize is
+     * pending.
+     */
+    private @Nullable List<Election> pendingResizeElections;
+
+    private volatile boolean isSuspended;
+    private boolean expectsResize;
+    private boolean isFailing;
+    private int roundRobinOffset = RosterEntry.NO_OFFSET;
+    private Tick startedAt;
+    private @Nullable ShardPlanExecutor planExecutor;
+    private RosterEntry ownEntry;
+    private List<RosterEntry> otherMembers = List.of();
+    private Tick membersChangedAt;
+
+    /**
+     * Whether this pod may write its entry as a member, because the last poll showed no pod with a different shard
+     * count.
+     */
+    private boolean mayJoinRoster;
+
+    /** Whether Redis nodes may hold an entry of this pod that it has not withdrawn yet. */
+    private boolean mayHaveStoredEntry;
+
+    /**
+     * When the roster last showed the entry of an earlier process of this pod, whose granted validity may not have
+     * expired.
+     */
+    private @Nullable Tick predecessorSeenAt;
+
+    private long predecessorLeaseMillis;
+
+    /**
+     * The maximum lease duration that this pod's roster entry covers, whether or not the Redis nodes have received its
+     * latest write.
+     */
+    private long coveredLeaseMillis;
+
+    /** When this pod sent the last member entry that a quorum has stored; null if it has not joined, or has left. */
+    private @Nullable Tick membershipRenewedAt;
+
+    /**
+     * When this pod last wrote an entry that keeps out pods with a different shard count, as a member or while leaving.
+     */
+    private @Nullable Tick entryWrittenAt;
+
+    private @Nullable Tick lastPollAt;
+    private boolean isPollInFlight;
+    private boolean needsEarlyPoll;
+    private Environment.Timer nextPollTimer = () -> {};
+
+    /**
+     * Creates a keeper, which does nothing until {@link #start} is called.
+     *
+     * @param localPod this pod's name, Kubernetes node and shard count
+     * @param onParticipationChanged runs after each change of {@link #participation} or {@link #elections}
+     * @param leaseDuration supplies the lock's current lease duration
+     */
+    ShardMembership(
+            Environment environment,
+            Roster roster,
+            LocalPod localPod,
+            List<Election> elections,
+            Supplier<Duration> leaseDuration,
+            Runnable onParticipationChanged) {
+        this.elections = elections;
+        this.startedAt = environment.now();
+        this.environment = environment;
+        this.roster = roster;
+        this.leaseDuration = leaseDuration;
+        this.onParticipationChanged = onParticipationChanged;
+        this.ownEntry = new RosterEntry(localPod.pod, localPod.kubernetesNode, 0, 0, localPod.shardCount, MemberState.GONE, 0, 0, 0, roundRobinOffset, false);
+        this.membersChangedAt = environment.now();
+    }
+
+    record LocalPod(String pod, String kubernetesNode, int shardCount) {}
+
+    /**
+     * Starts polling the roster. Call it before the shards' elections start. A shard that is already held, because its
+     * term was resumed, counts as a poll by the application.
+     */
+    void start() {
+        synchronized (this) {
+            startedAt = environment.now();
+            planExecutor = new ShardPlanExecutor(elections);
+            if (planExecutor.ownedShardMask() != 0) {
+                shardDemand.recordPoll(environment.now(), shardDemand.acceptsShards(), leaseDuration.get());
+            } else if (hasWorker()) {
+                // The resumed shards are being handed over. The pod can keep them while their worker stops only if it
+                // is in the roster.
+                shardDemand.recordPoll(environment.now(), false, leaseDuration.get());
+            }
+            needsEarlyPoll = true;
+            scheduleNextPoll();
+        }
+        roster.watch(this::requestEarlyPoll);
+    }
+
+    private boolean hasWorker() {
+        return elections.stream()
+                .flatMap(election -> election.term().stream())
+                .anyMatch(term -> !term.worker().isEmpty());
+    }
+
+    Participation participation() {
+        return participation;
+    }
+
+    List<Election> elections() {
+        return elections;
+    }
+
+    synchronized Optional<Shards.Obstacle> obstacle() {
+        if (isSuspended) {
+            return Optional.of(Shards.Obstacle.SUSPENDED);
+        }
+        if (pendingResizeElections != null) {
+            return Optional.of(Shards.Obstacle.RESIZING);
+        }
+        return shardDemand.obstacle()
+                .or(() -> otherMembers.size() >= ownEntry.shardCount()
+                        ? Optional.of(Shards.Obstacle.MORE_PODS_THAN_SHARDS)
+                        : Optional.empty());
+    }
+
+    synchronized boolean hasOtherMember(boolean mustAcceptShards) {
+        return otherMembers.stream().anyMatch(other -> !mustAcceptShards || other.state() == MemberState.TAKES);
+    }
+
+    synchronized boolean hasHealthyMember(Duration minAge) {
+        long joinedBy = environment.wallMicros() - MICROSECONDS.convert(minAge);
+        return otherMembers.stream()
+                .anyMatch(other -> other.state() == MemberState.TAKES && !other.isFailing() && other.joinedAtMicros() <= joinedBy);
+    }
+
+    /** Sets whether this pod's work is failing. Other pods see the change after the next write to the roster. */
+    synchronized void reportFailing(boolean failing) {
+        isFailing = failing;
+    }
+
+    synchronized void expectResize(boolean isExpected) {
+        expectsResize = isExpected;
+    }
+
+    boolean isSuspended() {
+        return isSuspended;
+    }
+
+    synchronized void suspend(boolean suspended) {
+        isSuspended = suspended;
+        updateDemand((it, _) -> it.setPaused(isSuspended || pendingResizeElections != null));
+    }
+
+    synchronized void resize(List<Election> next) {
+        pendingResizeElections = next.size() == ownEntry.shardCount() ? null : next;
+        suspend(isSuspended);
+        requestEarlyPoll();
+    }
+
+    /** Sets the round-robin offset for this pod's roster entry. See {@link Shards#spreadAfter}. */
+    synchronized void setRoundRobinOffset(int shards) {
+        roundRobinOffset = shards;
+    }
+
+    /**
+     * Switches to the pending shard count, once this pod holds no shard and has withdrawn its old entry from a quorum.
+     * An earlier switch would overwrite the old entry while it still protects running work.
+     */
+    private void finishResize() {
+        if (pendingResizeElections != null && planExecutor != null && !planExecutor.holdsAnyShard() && !mayHaveStoredEntry) {
+            elections = pendingResizeElections;
+            pendingResizeElections = null;
+            elections.forEach(election -> election.setShardCount(elections.size()));
+            planExecutor = new ShardPlanExecutor(elections);
+            ownEntry = ownEntry.asGone(elections.size());
+            otherMembers = List.of();
+            mayJoinRoster = false;
+            membershipRenewedAt = null;
+            shardDemand.setPaused(isSuspended);
+        }
+    }
+
+    /**
+     * Returns a future that completes after {@link ShardDemand#stop}, when this pod holds no shard and has tried to
+     * withdraw its roster entry.
+     */
+    CompletableFuture<Void> leftRoster() {
+        return leftRoster;
+    }
+
+    /**
+     * Applies a change to the application's {@link ShardDemand}, and acts on it without waiting for the Redis nodes.
+     * Returns whether the change makes this pod start taking part.
+     */
+    synchronized boolean updateDemand(BiConsumer<ShardDemand, Tick> change) {
+        Tick now = environment.now();
+        ShardPlanExecutor executor = planExecutor;
+        if (executor != null && shardDemand.hasResigned() && !executor.holdsAnyShard()) {
+            shardDemand.clearExpiredResignation(now);
+        }
+        boolean wasPresent = isParticipating(now);
+        boolean acceptedShards = shardDemand.acceptsShards();
+        change.accept(shardDemand, now);
+        if (wasPresent != isParticipating(now) || acceptedShards != shardDemand.acceptsShards() || shardDemand.isStopped()) {
+            onHeldShardsChanged();
+        }
+        if (wasPresent && !isParticipating(now)) {
+            // Write to the roster now. Standbys must see that this pod is leaving before its shards arrive, or they
+            // would take them for a surplus and pass them on.
+            lastPollAt = null;
+            scheduleNextPoll();
+        }
+        return !wasPresent && isParticipating(now);
+    }
+
+    /**
+     * Called when the held or wanted shards may have changed. Gives up shards that this pod must not keep, and
+     * schedules an early poll of the roster.
+     */
+    synchronized void onHeldShardsChanged() {
+        if (planExecutor != null) {
+            giveUpUnwantedShards(planExecutor, environment.now());
+            requestEarlyPoll();
+        }
+    }
+
+    /**
+     * Decides whether a newly acquired shard may be given to the application, and records its lease if so. The check is
+     * needed because a pod that was frozen or partitioned still contends according to its old plan, while pods with a
+     * different shard count may have started in the meantime.
+     */
+    synchronized boolean tryAdmitLease(Lease acquired) {
+        Tick now = environment.now();
+        requestEarlyPoll();
+        boolean mayBegin = isMembershipValid(now)
+                && acquired.leaseDuration().toMillis() <= coveredLeaseMillis
+                && isParticipating(now)
+                && shardDemand.acceptsShards();
+        if (mayBegin && planExecutor != null) {
+            planExecutor.onLeaseAdmitted(acquired);
+        }
+        return mayBegin;
+    }
+
+    /**
+     * Whether the validity of a shard that is being handed over may be extended. This pod's roster entry must outlast
+     * the extended validity.
+     */
+    synchronized boolean mayProlong(Lease leaving) {
+        return (!isSuspended || expectsResize)
+                && pendingResizeElections == null
+                && entryWrittenAt != null
+                && environment.now().mostSince(entryWrittenAt)
+                        < leaving.leaseDuration().toNanos();
+    }
+
+    private boolean isMembershipValid(Tick now) {
+        return membershipRenewedAt != null && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
+    }
+
+    private boolean isParticipating(Tick now) {
+        return shardDemand.remainingParticipationNanos(now, leaseDuration.get()) > 0;
+    }
+
+    /**
+     * Makes the moves that need no fresh roster. Hands over all shards if the application has left or this pod's entry
+     * is expiring, and stops contending if the application accepts no more shards.
+     */
+    private void giveUpUnwantedShards(ShardPlanExecutor executor, Tick now) {
+        if (!isParticipating(now)) {
+            executor.handOverAll(otherMembers, shardDemand.leaveReason());
+        } else if (executor.ownedShardMask() != 0 && isEntryExpiring(now)) {
+            executor.handOverAll(otherMembers, Reason.HANDED_OVER);
+        } else if (!shardDemand.acceptsShards()) {
+            executor.stopContending();
+        }
+    }
+
+    /**
+     * Whether no quorum has stored this pod's entry for a whole lease. Redis nodes that are out of memory may refuse
+     * the entry but still renew leases. Without the entry, a pod with a different shard count could start working.
+     */
+    private boolean isEntryExpiring(Tick now) {
+        return membershipRenewedAt == null ? now.mostSince(startedAt) >= leaseDuration.get().toNanos() : !isMembershipValid(now);
+    }
+
+    private synchronized void requestEarlyPoll() {
+        if (!needsEarlyPoll) {
+            needsEarlyPoll = true;
+            scheduleNextPoll();
+        }
+    }
+
+    private void scheduleNextPoll() {
+        if (isPollInFlight || planExecutor == null) {
+            return;
+        }
+        Tick now = environment.now();
+        // The jitter breaks the tie between two pods with different shard counts that have both backed off.
+        double intervalNanos = (needsEarlyPoll ? POLL_INTERVAL_AFTER_CHANGE : pollInterval()).toNanos()
+                * (1 + environment.random().nextDouble() / 8);
+        long due = lastPollAt == null ? 0 : Math.max(0, (long) intervalNanos - now.leastSince(lastPollAt));
+        long present = shardDemand.remainingParticipationNanos(now, leaseDuration.get());
+        nextPollTimer.cancel();
+        nextPollTimer = environment.after(present > 0 ? Math.min(due, present) : due, this::pollRoster);
+    }
+
+    private Duration pollInterval() {
+        return Duration.ofNanos(Math.clamp(
+                leaseDuration.get().toNanos() / POLLS_PER_LEASE, MIN_POLL_INTERVAL.toNanos(), MAX_POLL_INTERVAL.toNanos()));
+    }
+
+    /**
+     * Polls the roster once. It calls the engine and the observer outside the monitor, because they may run code of
+     * other locks.
+     */
+    private void pollRoster() {
+        Participation before = participation;
+        int count = elections.size();
+        preparePoll().run();
+        if (!before.equals(participation) || count != elections.size()) {
+            onParticipationChanged.run();
+        }
+    }
+
+    /**
+     * Updates this pod's entry for the next poll, and returns the action that the caller must run outside the monitor.
+     */
+    private synchronized Runnable preparePoll() {
+        if (!isPollInFlight) {
+            finishResize();
+        }
+        ShardPlanExecutor executor = planExecutor;
+        if (isPollInFlight || executor == null) {
+            return () -> {};
+        }
+        Tick now = environment.now();
+        needsEarlyPoll = false;
+        if (!executor.holdsAnyShard()) {
+            shardDemand.clearExpiredResignation(now);
+        }
+        giveUpUnwantedShards(executor, now);
+        if (!isParticipating(now)) {
+            participation = new Participation.Absent();
+            mayJoinRoster = false;
+            membershipRenewedAt = null;
+            if (!mayHaveStoredEntry && !executor.holdsAnyShard() && (shardDemand.isStopped() || !shardDemand.hasResigned())) {
+                lastPollAt = null;
+                return shardDemand.isStopped() ? () -> leftRoster.complete(null) : () -> {};
+            }
+        } else if (participation instanceof Participation.Absent) {
+            participation = new Participation.Joining();
+        }
+        updateOwnEntry(executor);
+        mayHaveStoredEntry |= ownEntry.isMember();
+        coveredLeaseMillis = Math.min(coveredLeaseMillis, ownEntry.coveredLeaseMillis());
+        isPollInFlight = true;
+        lastPollAt = now;
+        String text = mayHaveStoredEntry ? ownEntry.toText() : "";
+        MemberState written = mayHaveStoredEntry ? ownEntry.state() : MemberState.GONE;
+        Duration entryTtl = pollInterval().multipliedBy(MEMBER_TIMEOUT_POLLS).plusMillis(ownEntry.gracePeriodMillis());
+        Consumer<Optional<Map<String, Long>>> onRead = read -> {
+            Participation before = participation;
+            onPollCompleted(executor, read, written, now);
+            if (!before.equals(participation)) {
+                onParticipationChanged.run();
+            }
+        };
+        return () -> roster.enlist(text, entryTtl, onRead, () -> {
+            onStoredWithoutVotingQuorum(written, now);
+            onRead.accept(Optional.empty());
+        });
+    }
+
+    /**
+     * Handles a write that a quorum has stored only with the help of quarantined Redis nodes. Such a write extends an
+     * existing membership, because no pod with a different shard count can have joined while this one was a member. It
+     * admits no new member, because those nodes may have forgotten such a pod.
+     */
+    private synchronized void onStoredWithoutVotingQuorum(MemberState written, Tick sent) {
+        if ((written == MemberState.TAKES || written == MemberState.FULL) && isMembershipValid(environment.now())) {
+            membershipRenewedAt = sent;
+            entryWrittenAt = sent;
+        }
+    }
+
+    private void updateOwnEntry(ShardPlanExecutor executor) {
+        MemberState memberState = mayJoinRoster
+                ? (shardDemand.acceptsShards() ? MemberState.TAKES : MemberState.FULL)
+                : (executor.holdsAnyShard() ? MemberState.LEAVES : MemberState.GONE);
+        boolean joins = mayJoinRoster && !ownEntry.isMember();
+        // Cover the held leases too, because they keep their duration when the lock's setting is shortened.
+        long maxLeaseMillis = memberState == MemberState.GONE ? 0 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
+        long gracePeriodMillis = 2 * Math.max(maxLeaseMillis, mayPredecessorValidityRemain() ? predecessorLeaseMillis : 0);
+        RosterEntry updated = new RosterEntry(
+                ownEntry.pod(),
+                ownEntry.kubernetesNode(),
+                joins ? Math.max(environment.wallMicros(), ownEntry.joinedAtMicros() + 1) : ownEntry.joinedAtMicros(),
+                ownEntry.sequence(),
+                ownEntry.shardCount(),
+                memberState,
+                executor.ownedShardMask(),
+                executor.awaitedShardMask(),
+                gracePeriodMillis,
+                roundRobinOffset,
+                isFailing);
+        ownEntry = updated.equals(ownEntry) ? ownEntry : updated.withNextSequence();
+    }
+
+    private boolean mayPredecessorValidityRemain() {
+        return predecessorSeenAt != null
+                && environment.now().leastSince(predecessorSeenAt) < MILLISECONDS.toNanos(predecessorLeaseMillis);
+    }
+
+    private synchronized void onPollCompleted(ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState written, Tick sent) {
+        isPollInFlight = false;
+        if (written == MemberState.GONE && (read.isPresent() || shardDemand.isStopped())) {
+            mayHaveStoredEntry = false;
+            needsEarlyPoll |= shardDemand.isStopped() || pendingResizeElections != null;
+        }
+        read.map(RosterEntry::newestPerPod).ifPresent(entries -> onRosterEntries(executor, entries, written, sent));
+        scheduleNextPoll();
+    }
+
+    private void onRosterEntries(ShardPlanExecutor executor, List<RosterEntry> entries, MemberState written, Tick sent) {
+        Tick now = environment.now();
+        recordMembers(entries, now);
+        Optional<RosterEntry> mismatchedEntry = entries.stream()
+                .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorking())
+                .findFirst();
+        if (written != MemberState.GONE && mismatchedEntry.isEmpty()) {
+            entryWrittenAt = sent;
+        }
+        if (!isParticipating(now)) {
+            giveUpUnwantedShards(executor, now);
+        } else if (mismatchedEntry.isPresent() && !isMembershipValid(now)) {
+            participation = new Participation.OtherCount(
+                    mismatchedEntry.get().pod(), mismatchedEntry.get().shardCount());
+            needsEarlyPoll |= mayJoinRoster;
+            mayJoinRoster = false;
+            membershipRenewedAt = null;
+            executor.handOverAll(otherMembers, Reason.HANDED_OVER);
+        } else if (written == MemberState.TAKES || written == MemberState.FULL) {
+            if (membershipRenewedAt == null) {
+                membersChangedAt = now;
+            }
+            participation = new Participation.Enlisted();
+            membershipRenewedAt = sent;
+            coveredLeaseMillis = ownEntry.coveredLeaseMillis();
+            applyPlan(executor, now);
+        } else {
+            mayJoinRoster = true;
+            needsEarlyPoll = true;
+            lastPollAt = null;
+        }
+    }
+
+    private void recordMembers(List<RosterEntry> entries, Tick now) {
+        for (RosterEntry entry : entries) {
+            if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorking()) {
+                predecessorSeenAt = now;
+                predecessorLeaseMillis = entry.coveredLeaseMillis();
+            }
+        }
+        List<RosterEntry> members = entries.stream()
+                .filter(entry -> entry.isMember()
+                        && entry.shardCount() == ownEntry.shardCount()
+                        && !entry.pod().equals(ownEntry.pod()))
+                .toList();
+        if (!memberIdentities(members).equals(memberIdentities(otherMembers))) {
+            membersChangedAt = now;
+        }
+        otherMembers = members;
+    }
+
+    private static List<String> memberIdentities(List<RosterEntry> members) {
+        return members.stream()
+                .map(member -> member.pod() + ' ' + member.joinedAtMicros())
+                .toList();
+    }
+
+    private void applyPlan(ShardPlanExecutor executor, Tick now) {
+        RosterEntry listed = ownEntry;
+        updateOwnEntry(executor);
+        boolean shouldRebalance = now.leastSince(membersChangedAt) >= REBALANCE_DELAY.toNanos();
+        executor.applyPlan(ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_POLLS + 2));
+        updateOwnEntry(executor);
+        needsEarlyPoll |= !ownEntry.equals(listed);
+    }
+}

@@ -1,0 +1,230 @@
+package dev.holdfast.redlock.election;
+
+import static dev.holdfast.redlock.election.ShardPlan.NO_POD;
+
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries out this pod's part of the {@link ShardPlan}: decides which shards the pod contends for, and which shards it hands
+ * over to which pod. Not thread-safe.
+ */
+final class ShardPlanExecutor {
+
+    private final List<Election> elections;
+    private final boolean[] isShardWanted;
+
+    /**
+     * The leases that {@link ShardMembership#tryAdmitLease} has accepted. They are tracked here because an election exposes its
+     * lease only a moment later.
+     */
+    private final List<Lease> admittedLeases = new ArrayList<>();
+
+    /**
+     * For each shard, the pod to which this pod is handing it over. An element is cleared when the roster shows an
+     * owner.
+     */
+    private final String[] successors;
+
+    /** For each shard, when the plan last made this pod its owner or a standby. */
+    private final @Nullable Tick[] lastPlannedAt;
+
+    /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */
+    ShardPlanExecutor(List<Election> elections) {
+        this.elections = elections;
+        this.isShardWanted = new boolean[elections.size()];
+        this.successors = new String[elections.size()];
+        this.lastPlannedAt = new Tick[elections.size()];
+        Arrays.fill(successors, NO_POD);
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            isShardWanted[shard] = holdsWithoutHandOver(shard);
+            if (!isShardWanted[shard]) {
+                elections.get(shard).handOverAndGoIdle(Reason.HANDED_OVER, NO_POD);
+            }
+        }
+    }
+
+    /** A bit mask of the shards that this pod holds and is not handing over. */
+    long ownedShardMask() {
+        return shardMask(shard -> isShardWanted[shard] && holdsWithoutHandOver(shard));
+    }
+
+    /** A bit mask of the shards that this pod is contending for and does not hold yet. */
+    long awaitedShardMask() {
+        return shardMask(shard -> isShardWanted[shard] && !holds(shard));
+    }
+
+    /**
+     * Whether this pod holds any shard. A shard that is being released counts, because the application may not have
+     * been notified yet.
+     */
+    boolean holdsAnyShard() {
+        return admittedLeases.stream().anyMatch(Lease::isHeld) || elections.stream().anyMatch(Election::isLeadingOrReleasing);
+    }
+
+    void onLeaseAdmitted(Lease lease) {
+        admittedLeases.removeIf(earlier -> !earlier.isHeld());
+        admittedLeases.add(lease);
+    }
+
+    /** The duration of the longest lease that this pod holds, in milliseconds; 0 if it holds none. */
+    long maxHeldLeaseMillis() {
+        return elections.stream()
+                .flatMap(lock -> lock.heldLease().stream())
+                .mapToLong(lease -> lease.leaseDuration().toMillis())
+                .max()
+                .orElse(0);
+    }
+
+    private boolean holds(int shard) {
+        return elections.get(shard).heldLease().isPresent();
+    }
+
+    /** Whether this pod holds the shard, and does not hand it over. */
+    private boolean holdsWithoutHandOver(int shard) {
+        return elections.get(shard).heldLease().filter(Lease::isPromising).isPresent();
+    }
+
+    private long shardMask(IntPredicate isSet) {
+        long bits = 0;
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            bits |= isSet.test(shard) ? 1L << shard : 0;
+        }
+        return bits;
+    }
+
+    /**
+     * Computes the plan for the given roster, and starts or stops contending for each shard accordingly. Call it only
+     * while this pod is a member.
+     *
+     * @param shouldRebalance whether to rebalance, by moving shards from more loaded pods to less loaded ones
+     * @param lingerNanos how long a former standby keeps contending, in nanoseconds. It is the time that a dead owner takes
+     *     to show in the roster. A new standby would have to watch that owner for a whole lease again
+     */
+    void applyPlan(RosterEntry own, List<RosterEntry> others, boolean shouldRebalance, Tick now, long lingerNanos) {
+        List<RosterEntry> members = new ArrayList<>(others);
+        members.add(own);
+        List<String> owners = owners(members);
+        ShardPlan plan = new ShardPlan(toPlanMembers(members), owners);
+        List<String> rebalanced = rebalancedOwners(plan, members);
+        List<String> planned = shouldRebalance ? rebalanced : plan.assignUnowned();
+        // Choose standbys for the rebalanced state, so that they are already waiting if a pod stops right after the
+        // last move.
+        ShardPlan next = shouldRebalance ? new ShardPlan(toPlanMembers(members), planned) : plan;
+        List<String> standbys = next.standbys();
+        List<String> secondStandbys = next.secondStandbys();
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            elections.get(shard).setStandbyPod(standbys.get(shard).equals(own.pod()) ? NO_POD : standbys.get(shard));
+            boolean isStandby = standbys.get(shard).equals(own.pod())
+                    || secondStandbys.get(shard).equals(own.pod());
+            if (planned.get(shard).equals(own.pod())
+                    || (isStandby && owners.get(shard).equals(planned.get(shard)))) {
+                lastPlannedAt[shard] = now;
+            }
+            if (plan.isOwned(shard)) {
+                successors[shard] = NO_POD;
+            }
+            Tick plannedAt = lastPlannedAt[shard];
+            boolean isRecentlyPlanned = plannedAt != null && now.leastSince(plannedAt) < lingerNanos;
+            // Keep contending for a shard that may be on its way here. Its owner may start rebalancing before this pod
+            // does, and hand the shard over before the roster shows that this pod has stopped waiting.
+            boolean mayArrive = !plan.isOwned(shard) || rebalanced.get(shard).equals(own.pod());
+            if (holds(shard)) {
+                handOverIfSuccessorWaits(shard, planned.get(shard), others);
+            } else if (own.toPlanMember().acceptsShards() && (isRecentlyPlanned || (isShardWanted[shard] && mayArrive))) {
+                contendFor(shard);
+            } else {
+                giveUp(shard, Reason.HANDED_OVER, NO_POD);
+            }
+        }
+    }
+
+    /**
+     * Returns the rebalanced owners. All pods must compute the same plan, so the round-robin offset is used only if
+     * every member has one. Older versions have none.
+     */
+    private static List<String> rebalancedOwners(ShardPlan plan, List<RosterEntry> members) {
+        int offset = members.stream().mapToInt(RosterEntry::roundRobinOffset).min().orElseThrow();
+        return offset < 0 ? plan.rebalance() : plan.rebalanceRoundRobin(offset);
+    }
+
+    /**
+     * Hands a shard over to its planned owner, but only if that pod is already waiting for it. Otherwise a standby
+     * would take the shard, and would have to pass it on.
+     */
+    private void handOverIfSuccessorWaits(int shard, String planned, List<RosterEntry> others) {
+        if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
+            giveUp(shard, Reason.HANDED_OVER, planned);
+        }
+    }
+
+    /** Stops contending for all shards that this pod does not hold, and keeps the others. */
+    void stopContending() {
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            if (!holds(shard)) {
+                giveUp(shard, Reason.HANDED_OVER, NO_POD);
+            }
+        }
+    }
+
+    /**
+     * Hands all shards over, each to the successor that the plan names without this pod. Without named successors, the
+     * pod that has waited longest would get most of them.
+     */
+    void handOverAll(List<RosterEntry> others, Reason reason) {
+        List<String> owners = owners(others);
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            // Count a shard that this pod has just released for its successor, because the roster does not show the new
+            // owner yet.
+            if (owners.get(shard).equals(NO_POD) && !holds(shard)) {
+                owners.set(shard, successors[shard]);
+            }
+        }
+        List<String> planned = new ShardPlan(toPlanMembers(others), owners).assignUnowned();
+        for (int shard = 0; shard < isShardWanted.length; shard++) {
+            giveUp(shard, reason, holds(shard) ? planned.get(shard) : NO_POD);
+        }
+    }
+
+    private static List<ShardPlan.Member> toPlanMembers(List<RosterEntry> members) {
+        return members.stream().map(RosterEntry::toPlanMember).toList();
+    }
+
+    /**
+     * Returns the owner of each shard according to the roster. A shard that is being handed over has none, so that the
+     * plan counts it for its next owner. If two members claim a shard, the later one in the list wins.
+     */
+    private List<String> owners(List<RosterEntry> members) {
+        List<String> owners = new ArrayList<>(Collections.nCopies(isShardWanted.length, NO_POD));
+        for (RosterEntry member : members) {
+            for (int shard = 0; shard < isShardWanted.length; shard++) {
+                if (member.owns(shard)) {
+                    owners.set(shard, member.pod());
+                }
+            }
+        }
+        return owners;
+    }
+
+    private void contendFor(int shard) {
+        if (!isShardWanted[shard]) {
+            isShardWanted[shard] = true;
+            elections.get(shard).resumeCampaigning();
+        }
+    }
+
+    private void giveUp(int shard, Reason reason, String successor) {
+        if (isShardWanted[shard] || !(successor.equals(NO_POD) || successor.equals(successors[shard]))) {
+            isShardWanted[shard] = false;
+            successors[shard] = successor.equals(NO_POD) ? successors[shard] : successor;
+            elections.get(shard).handOverAndGoIdle(reason, successor);
+        }
+    }
+}
