@@ -3,7 +3,7 @@ package dev.holdfast.redlock.redis;
 import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.holdfast.redlock.redis.LockCensus.Stored;
+import dev.holdfast.redlock.redis.LockCensus.StoredLockState;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -29,16 +29,16 @@ import redis.clients.jedis.Protocol.Command;
  */
 public final class ClusterBoard {
 
-    private static final int SERVER_ID = 12;
+    private static final int SERVER_ID_LENGTH = 12;
 
     /** The maximum number of waiters that are read per lock. This many ids of the maximum length fit into one reply. */
-    private static final String MOST_WAITERS = "1500";
+    private static final String MAX_WAITERS_PER_LOCK = "1500";
 
     /**
      * A Lua script that writes a report unless the stored one has changed since it was read. It returns the text that
      * is stored afterwards.
      */
-    private static final String COMPARE_AND_SET = """
+    private static final String COMPARE_AND_SET_SCRIPT = """
             local text=redis.call('MGET',KEYS[1])[1] or ''
             if text~=ARGV[1] then return text end
             redis.call('SET',KEYS[1],ARGV[2])
@@ -47,9 +47,9 @@ public final class ClusterBoard {
     private final String identity;
 
     // The state from the last exchange.
-    private List<NodeSet.Endpoint> addresses = List.of();
-    private List<String> servers = List.of();
-    private NameClaim claim;
+    private List<NodeSet.Endpoint> lastEndpoints = List.of();
+    private List<String> reachedServerIds = List.of();
+    private ClusterNameClaim nameClaim;
 
     /**
      * Creates the board for this cluster.
@@ -58,12 +58,12 @@ public final class ClusterBoard {
      * @throws IllegalArgumentException unless the identity consists of 1 to 64 letters, digits, '_' and '-'
      */
     public ClusterBoard(String identity) {
-        if (!ClusterReport.IDENTITY.matcher(identity).matches()) {
+        if (!ClusterReport.IDENTITY_PATTERN.matcher(identity).matches()) {
             throw new IllegalArgumentException(
                     "identity \"" + identity + "\" of a cluster: use 1 to 64 letters, digits, '_' and '-'");
         }
         this.identity = identity;
-        this.claim = NameClaim.of(identity);
+        this.nameClaim = ClusterNameClaim.initial(identity);
     }
 
     /**
@@ -118,7 +118,7 @@ public final class ClusterBoard {
      */
     public record Reached(String id, Duration uptime) {}
 
-    private record Answer(Reached server, Map<String, ClusterReport> reports, Map<String, Stored> locks) {}
+    private record NodeResponse(Reached server, Map<String, ClusterReport> reports, Map<String, StoredLockState> locks) {}
 
     /**
      * Writes this cluster's report, and reads the reports of the other clusters and the given locks. The first call
@@ -133,117 +133,117 @@ public final class ClusterBoard {
         if (set.clusters().isEmpty()) {
             throw new IllegalArgumentException("no clusters share node set " + set.name() + "; call sharedBy");
         }
-        if (!set.nodes().equals(addresses)) { // Results from the previous addresses do not apply to the new ones.
-            addresses = set.nodes();
-            claim = NameClaim.of(identity);
-            servers = List.of();
+        if (!set.nodes().equals(lastEndpoints)) { // Results from the previous addresses do not apply to the new ones.
+            lastEndpoints = set.nodes();
+            nameClaim = ClusterNameClaim.initial(identity);
+            reachedServerIds = List.of();
         }
-        ClusterReport report = new ClusterReport(identity, set.maxLease(), servers, notes, Duration.ZERO);
-        NameClaim before = claim;
-        List<Optional<Answer>> outcomes = NodeCalls.onEach(
+        ClusterReport report = new ClusterReport(identity, set.maxLease(), reachedServerIds, notes, Duration.ZERO);
+        ClusterNameClaim before = nameClaim;
+        List<Optional<NodeResponse>> outcomes = NodeCalls.callEachNode(
                 set,
                 Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
                 (_, connection) -> Optional.of(exchange(set, connection, report, before, locks)),
                 (_, _) -> Optional.empty());
-        List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();
+        List<NodeResponse> responses = outcomes.stream().flatMap(Optional::stream).toList();
         int quorum = NodeCalls.quorum(set);
-        servers = outcomes.stream()
-                .map(outcome -> outcome.map(answer -> answer.server.id).orElse(ClusterReport.NO_SERVER))
+        reachedServerIds = outcomes.stream()
+                .map(outcome -> outcome.map(nodeResponse -> nodeResponse.server.id).orElse(ClusterReport.NO_SERVER))
                 .toList();
-        claim = before.after(
-                answers.stream().map(answer -> claimant(set, answer.reports)).toList(), outcomes.size(), replaces);
-        Name name = claim.isOwn()
+        nameClaim = before.afterReading(
+                responses.stream().map(nodeResponse -> identityClaimingOwnName(set, nodeResponse.reports)).toList(), outcomes.size(), replaces);
+        Name name = nameClaim.ownsName()
                 ? new Name.Own()
-                : claim.rival().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
+                : nameClaim.rivalIdentity().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
         return new Reading(
                 name,
-                outcomes.stream().map(outcome -> outcome.map(Answer::server)).toList(),
-                newest(answers),
-                answers.size() < quorum ? Map.of() : census(locks, answers, quorum));
+                outcomes.stream().map(outcome -> outcome.map(NodeResponse::server)).toList(),
+                newestReports(responses),
+                responses.size() < quorum ? Map.of() : summarizeLocks(locks, responses, quorum));
     }
 
-    private static String claimant(NodeSet set, Map<String, ClusterReport> reports) {
+    private static String identityClaimingOwnName(NodeSet set, Map<String, ClusterReport> reports) {
         ClusterReport own = reports.get(set.clusters().getFirst());
-        return own == null ? NameClaim.NOBODY : own.identity();
+        return own == null ? ClusterNameClaim.NO_IDENTITY : own.identity();
     }
 
-    private static Answer exchange(
-            NodeSet set, NodeConnection connection, ClusterReport report, NameClaim claim, Set<String> locks) {
-        Map<String, String> info = Handshake.parse(connection.info());
+    private static NodeResponse exchange(
+            NodeSet set, NodeConnection connection, ClusterReport report, ClusterNameClaim claim, Set<String> locks) {
+        Map<String, String> info = Handshake.parseInfo(connection.info());
         Reached server = new Reached(
-                info.getOrDefault("run_id", "").substring(0, SERVER_ID),
+                info.getOrDefault("run_id", "").substring(0, SERVER_ID_LENGTH),
                 Duration.ofSeconds(Long.parseLong(info.getOrDefault("uptime_in_seconds", "0"))));
         List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
-        long now = Long.parseLong(Replies.text(time, 0)) * 1000 + Long.parseLong(Replies.text(time, 1)) / 1000;
+        long now = Long.parseLong(Replies.stringAt(time, 0)) * 1000 + Long.parseLong(Replies.stringAt(time, 1)) / 1000;
         CommandArguments all = new CommandArguments(Command.MGET);
-        set.clusters().forEach(cluster -> all.add(set.keys().report(cluster)));
+        set.clusters().forEach(cluster -> all.add(set.keys().clusterReportKey(cluster)));
         List<?> texts = (List<?>) connection.call(all);
         Map<String, ClusterReport> reports = new HashMap<>();
         for (int i = 0; i < texts.size(); i++) {
             String cluster = set.clusters().get(i);
-            ClusterReport.parse(text(texts, i), now).ifPresent(found -> reports.put(cluster, found));
+            ClusterReport.parse(stringOrEmpty(texts, i), now).ifPresent(found -> reports.put(cluster, found));
         }
         String own = set.clusters().getFirst();
-        if (!report.servers().isEmpty() && claim.mayWrite(claimant(set, reports))) {
+        if (!report.servers().isEmpty() && claim.mayOverwrite(identityClaimingOwnName(set, reports))) {
             Object stored = connection.call(
-                    command(Command.EVAL, COMPARE_AND_SET, "1", set.keys().report(own))
+                    command(Command.EVAL, COMPARE_AND_SET_SCRIPT, "1", set.keys().clusterReportKey(own))
                             .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
-                            .add(report.text(now)));
+                            .add(report.toText(now)));
             reports.remove(own);
-            ClusterReport.parse(text(List.of(stored), 0), now).ifPresent(found -> reports.put(own, found));
+            ClusterReport.parse(stringOrEmpty(List.of(stored), 0), now).ifPresent(found -> reports.put(own, found));
         }
-        return new Answer(server, reports, read(set, connection, List.copyOf(locks), now));
+        return new NodeResponse(server, reports, readLocks(set, connection, List.copyOf(locks), now));
     }
 
-    private static Map<String, Stored> read(NodeSet set, NodeConnection connection, List<String> locks, long now) {
+    private static Map<String, StoredLockState> readLocks(NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
             connection.write(
-                    command(Command.MGET, set.keys().entry(lock), set.keys().pausing(lock)));
+                    command(Command.MGET, set.keys().entryKey(lock), set.keys().pausingClustersKey(lock)));
             connection.write(command(
                     Command.ZRANGE,
-                    set.keys().waiters(lock),
+                    set.keys().waitQueueKey(lock),
                     Long.toString(now),
                     "+inf",
                     "BYSCORE",
                     "LIMIT",
                     "0",
-                    MOST_WAITERS));
+                    MAX_WAITERS_PER_LOCK));
         }
-        List<Object> replies = replies(connection, 2 * locks.size());
-        Map<String, Stored> stored = new HashMap<>();
+        List<Object> replies = readRepliesOrThrow(connection, 2 * locks.size());
+        Map<String, StoredLockState> stored = new HashMap<>();
         for (int i = 0; i < locks.size(); i++) {
             List<?> texts = (List<?>) replies.get(2 * i);
             List<String> queue = ((List<?>) replies.get(2 * i + 1))
                     .stream().map(waiter -> new String((byte[]) waiter, UTF_8)).toList();
-            Set<String> pausing = Stream.of(text(texts, 1).split(",", -1))
+            Set<String> pausing = Stream.of(stringOrEmpty(texts, 1).split(",", -1))
                     .filter(cluster -> !cluster.isEmpty())
                     .collect(Collectors.toUnmodifiableSet());
-            stored.put(locks.get(i), new Stored(text(texts, 0), queue, pausing, now));
+            stored.put(locks.get(i), new StoredLockState(stringOrEmpty(texts, 0), queue, pausing, now));
         }
         return stored;
     }
 
-    private static Map<String, ClusterReport> newest(List<Answer> answers) {
-        return answers.stream()
-                .flatMap(answer -> answer.reports.entrySet().stream())
+    private static Map<String, ClusterReport> newestReports(List<NodeResponse> responses) {
+        return responses.stream()
+                .flatMap(nodeResponse -> nodeResponse.reports.entrySet().stream())
                 .collect(Collectors.toUnmodifiableMap(
                         Map.Entry::getKey,
                         Map.Entry::getValue,
                         (one, other) -> one.age().compareTo(other.age()) <= 0 ? one : other));
     }
 
-    private static Map<String, LockCensus> census(Set<String> locks, List<Answer> answers, int quorum) {
+    private static Map<String, LockCensus> summarizeLocks(Set<String> locks, List<NodeResponse> responses, int quorum) {
         return locks.stream()
                 .collect(Collectors.toUnmodifiableMap(
                         Function.identity(),
                         lock -> LockCensus.of(
-                                answers.stream()
-                                        .flatMap(answer -> Stream.ofNullable(answer.locks.get(lock)))
+                                responses.stream()
+                                        .flatMap(nodeResponse -> Stream.ofNullable(nodeResponse.locks.get(lock)))
                                         .toList(),
                                 quorum)));
     }
 
-    private static List<Object> replies(NodeConnection connection, int count) {
+    private static List<Object> readRepliesOrThrow(NodeConnection connection, int count) {
         List<Object> replies = connection.getMany(count);
         for (Object reply : replies) {
             if (reply instanceof RuntimeException refused) {
@@ -253,7 +253,7 @@ public final class ClusterBoard {
         return replies;
     }
 
-    private static String text(List<?> replies, int index) {
+    private static String stringOrEmpty(List<?> replies, int index) {
         return replies.get(index) instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
     }
 }

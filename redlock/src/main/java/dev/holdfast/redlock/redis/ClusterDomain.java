@@ -21,7 +21,7 @@ record ClusterDomain(Optional<String> name) {
      * Matches the three search domains that the kubelet writes into resolv.conf, in their order. Its first group is the
      * cluster domain.
      */
-    private static final Pattern SEARCH =
+    private static final Pattern SEARCH_DOMAINS_PATTERN =
             Pattern.compile("\\s[^.\\s]+\\.svc\\.(\\S+?)\\.?\\s+svc\\.\\1\\.?\\s+\\1\\.?(\\s|$)");
 
     /** Reads the cluster domain from {@code /etc/resolv.conf}. Blocks on file I/O. */
@@ -42,7 +42,7 @@ record ClusterDomain(Optional<String> name) {
                 .lines()
                 .filter(line -> line.startsWith("search"))
                 .reduce((_, last) -> last)
-                .map(SEARCH::matcher)
+                .map(SEARCH_DOMAINS_PATTERN::matcher)
                 .filter(Matcher::find)
                 .map(search -> search.group(1)));
     }

@@ -30,9 +30,9 @@ public record ClusterReport(
      */
     public static final String NO_SERVER = "?";
 
-    static final Pattern IDENTITY = Pattern.compile("[\\w-]{1,64}");
+    static final Pattern IDENTITY_PATTERN = Pattern.compile("[\\w-]{1,64}");
 
-    private static final int FIELDS = 4;
+    private static final int FIXED_FIELD_COUNT = 4;
 
     public ClusterReport {
         servers = List.copyOf(servers);
@@ -44,7 +44,7 @@ public record ClusterReport(
      *
      * @param nodeMillis the current wall time of the Redis node that will store the text
      */
-    String text(long nodeMillis) {
+    String toText(long nodeMillis) {
         String time = Long.toString(nodeMillis - age.toMillis());
         return Stream.concat(
                         Stream.of(identity, time, Long.toString(maxLease.toMillis()), String.join(",", servers)),
@@ -58,15 +58,15 @@ public record ClusterReport(
      */
     static Optional<ClusterReport> parse(String text, long nodeMillis) {
         List<String> words = List.of(text.split(" ", -1));
-        if (words.size() < FIELDS
-                || !IDENTITY.matcher(words.getFirst()).matches()
+        if (words.size() < FIXED_FIELD_COUNT
+                || !IDENTITY_PATTERN.matcher(words.getFirst()).matches()
                 || !words.get(1).matches("\\d{1,15}")
                 || !words.get(2).matches("\\d{1,9}")) {
             return Optional.empty();
         }
         Map<String, String> notes = new TreeMap<>();
         words.stream()
-                .skip(FIELDS)
+                .skip(FIXED_FIELD_COUNT)
                 .map(word -> word.split("=", 2))
                 .filter(note -> note.length == 2)
                 .forEach(note -> notes.put(note[0], note[1]));

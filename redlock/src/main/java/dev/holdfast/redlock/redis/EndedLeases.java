@@ -13,7 +13,7 @@ import redis.clients.jedis.Protocol.Command;
  * @hidden
  */
 public final class EndedLeases {
-    private static final byte[] SCRIPT = Scripts.resource("ended.lua");
+    private static final byte[] SCRIPT = Scripts.readScript("ended.lua");
 
     private EndedLeases() {}
 
@@ -44,15 +44,15 @@ public final class EndedLeases {
             String holder,
             Map<Integer, Long> tokens,
             boolean hasVanished) {
-        NodeCalls.onEach(
+        NodeCalls.callEachNode(
                 set,
                 resolver,
                 (_, connection) -> {
                     CommandArguments command =
                             new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());
-                    tokens.keySet().forEach(slot -> command.add(set.keys().entry(NodeKeys.slot(lock, slot))));
+                    tokens.keySet().forEach(slot -> command.add(set.keys().entryKey(NodeKeys.slotName(lock, slot))));
                     command.add('@' + holder).add(hasVanished ? 1 : 0);
-                    tokens.values().forEach(token -> command.add(Scripts.digits(token)));
+                    tokens.values().forEach(token -> command.add(Scripts.formatToken(token)));
                     connection.call(command);
                     return true;
                 },

@@ -20,21 +20,21 @@ import redis.clients.jedis.exceptions.JedisException;
  */
 final class Failures {
 
-    static final String NOT_REDIS = "its answer is not from Redis; check the address and the TLS setting";
+    static final String NOT_REDIS_MESSAGE = "its answer is not from Redis; check the address and the TLS setting";
 
-    static final String UNREQUESTED = "it sent a reply without a request";
+    static final String UNEXPECTED_REPLY_MESSAGE = "it sent a reply without a request";
 
     static final Failure NO_DNS_RESPONSE =
             new Failure("DNS gives no response for its name", FailureCause.NO_DNS_RESPONSE);
 
-    static final Failure NO_CONNECTION = new Failure("no connection in time", FailureCause.TIMEOUT);
+    static final Failure CONNECT_TIMED_OUT = new Failure("no connection in time", FailureCause.TIMEOUT);
 
-    static final Failure NO_ANSWER = new Failure("no answer in time", FailureCause.TIMEOUT);
+    static final Failure RESPONSE_TIMED_OUT = new Failure("no answer in time", FailureCause.TIMEOUT);
 
-    static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
+    static final String OUT_OF_MEMORY_MESSAGE = "it is out of memory; it renews and releases leases, but grants no locks";
 
     /** The known prefixes of Redis error replies, each with its explanation. The first match wins. */
-    private static final List<Map.Entry<String, String>> ERRORS = List.of(
+    private static final List<Map.Entry<String, String>> KNOWN_ERROR_PREFIXES = List.of(
             Map.entry("NOAUTH", "it needs a password"),
             Map.entry("WRONGPASS", "check the user and the password"),
             Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the Redis node"),
@@ -62,7 +62,7 @@ final class Failures {
 
     private static final Set<String> PASSWORD_ERRORS = Set.of("NOAUTH", "WRONGPASS");
 
-    private static final int LONGEST = 200;
+    private static final int MAX_REASON_CHARS = 200;
 
     /**
      * A classified failure.
@@ -98,7 +98,7 @@ final class Failures {
         return message(e).startsWith("NOSCRIPT");
     }
 
-    static boolean isFull(JedisDataException e) {
+    static boolean isOutOfMemory(JedisDataException e) {
         return message(e).startsWith("OOM");
     }
 
@@ -106,10 +106,10 @@ final class Failures {
      * Whether the exception or one of its causes is a rejection, as opposed to a network failure: the server refused
      * the login, or this process refused the server's certificate.
      */
-    static boolean isRefusal(Throwable e) {
+    static boolean isLoginOrCertificateRejected(Throwable e) {
         return e instanceof JedisDataException
                 || e instanceof CertificateException
-                || (e.getCause() != null && isRefusal(e.getCause()));
+                || (e.getCause() != null && isLoginOrCertificateRejected(e.getCause()));
     }
 
     static String describe(Throwable e) {
@@ -119,16 +119,16 @@ final class Failures {
     static Failure of(Throwable e) {
         Failure failure = classify(e);
         String text = failure.reason().replaceAll("\\p{Cntrl}", " ");
-        return new Failure(text.length() > LONGEST ? text.substring(0, LONGEST) + "…" : text, failure.cause());
+        return new Failure(text.length() > MAX_REASON_CHARS ? text.substring(0, MAX_REASON_CHARS) + "…" : text, failure.cause());
     }
 
     private static Failure classify(Throwable e) {
         if (e instanceof JedisAccessControlException) {
-            Failure refusal = error(message(e));
+            Failure refusal = fromErrorReply(message(e));
             return new Failure("it refused the user or a command: " + refusal.reason(), refusal.cause());
         }
         if (e instanceof JedisDataException) {
-            return error(message(e));
+            return fromErrorReply(message(e));
         }
         Throwable root = e;
         boolean tls = false;
@@ -145,7 +145,7 @@ final class Failures {
                 && !(root instanceof IllegalStateException)) {
             // A failed cast, or a bad index or number, means that a reply was malformed. Its message would not help
             // users.
-            return new Failure(NOT_REDIS);
+            return new Failure(NOT_REDIS_MESSAGE);
         }
         return switch (root) {
             case UnfitServerException unfit -> unfit.failure;
@@ -153,7 +153,7 @@ final class Failures {
             // Use a fixed text. The resolver's message varies from call to call, but a node's reason must change only
             // when its status does.
             case UnknownHostException _ -> new Failure("DNS has no address for its name", FailureCause.NO_SUCH_NAME);
-            case JedisDataException _ -> error(text);
+            case JedisDataException _ -> fromErrorReply(text);
             case SocketTimeoutException _ -> new Failure(text, FailureCause.TIMEOUT);
             // Java exposes the errno only as the C library's message text.
             case IOException _
@@ -163,7 +163,7 @@ final class Failures {
                 switch (text) {
                     // This process closed the socket because no response came.
                     case "Socket closed", "Socket is closed", "Attempting to read from a broken connection." ->
-                        NO_ANSWER;
+                        RESPONSE_TIMED_OUT;
                     case "Unexpected end of stream." -> new Failure("it closed the connection");
                     default -> new Failure(text);
                 };
@@ -174,15 +174,15 @@ final class Failures {
      * Classifies an error reply, and echoes only a known prefix of it. Users choose the addresses of external nodes and
      * read the result in a status, so echoing more would leak the responses of other services in the network.
      */
-    private static Failure error(String line) {
-        return ERRORS.stream()
+    private static Failure fromErrorReply(String line) {
+        return KNOWN_ERROR_PREFIXES.stream()
                 .filter(known -> line.equals(known.getKey()) || line.startsWith(known.getKey() + ' '))
                 .findFirst()
                 .map(known -> new Failure(
                         known.getKey() + ": " + known.getValue(),
                         Optional.of(FailureCause.PASSWORD_REFUSED)
                                 .filter(_ -> PASSWORD_ERRORS.contains(known.getKey()))))
-                .orElseGet(() -> new Failure(NOT_REDIS));
+                .orElseGet(() -> new Failure(NOT_REDIS_MESSAGE));
     }
 
     private static String message(Throwable e) {

@@ -29,18 +29,18 @@ public final class Functions {
 
     // Constants of Redis' RDB file format (dump.rdb), version 10. The file that this class writes contains only
     // libraries.
-    private static final byte[] BEGIN = "REDIS0010".getBytes(US_ASCII);
-    private static final int LIBRARY = 0xF5;
-    private static final int LENGTH_OF_32_BITS = 0x80;
-    private static final int END = 0xFF;
-    private static final int NO_CHECKSUM = 0;
+    private static final byte[] RDB_HEADER = "REDIS0010".getBytes(US_ASCII);
+    private static final int RDB_OPCODE_FUNCTION = 0xF5;
+    private static final int RDB_32_BIT_LENGTH_PREFIX = 0x80;
+    private static final int RDB_OPCODE_EOF = 0xFF;
+    private static final int RDB_NO_CHECKSUM = 0;
 
-    private static final String NAMED = "#!lua name=";
-    private static final String TEXT = Script.asLocalFunctions() + new String(Scripts.resource("functions.lua"), UTF_8);
-    private static final String VERSION = new String(Scripts.sha(TEXT.getBytes(UTF_8)), US_ASCII).substring(0, 8);
+    private static final String LIBRARY_HEADER_PREFIX = "#!lua name=";
+    private static final String LIBRARY_TEMPLATE = Script.asLocalFunctions() + new String(Scripts.readScript("functions.lua"), UTF_8);
+    private static final String VERSION_HASH = new String(Scripts.sha1Hex(LIBRARY_TEMPLATE.getBytes(UTF_8)), US_ASCII).substring(0, 8);
 
     /** The source code of this version's function library. */
-    static final String CURRENT = NAMED + "holdfast_" + VERSION + "\n" + TEXT.replace("VERSION", VERSION);
+    static final String CURRENT_LIBRARY = LIBRARY_HEADER_PREFIX + "holdfast_" + VERSION_HASH + "\n" + LIBRARY_TEMPLATE.replace("VERSION", VERSION_HASH);
 
     private Functions() {}
 
@@ -52,27 +52,27 @@ public final class Functions {
      * @throws IllegalArgumentException if {@code present} is any other file
      */
     public static byte[] file(byte[] present) {
-        List<String> libraries = new ArrayList<>(libraries(present));
-        if (libraries.contains(CURRENT)) {
+        List<String> libraries = new ArrayList<>(parseLibraries(present));
+        if (libraries.contains(CURRENT_LIBRARY)) {
             return present;
         }
-        libraries.add(CURRENT);
-        return write(libraries);
+        libraries.add(CURRENT_LIBRARY);
+        return toRdbFile(libraries);
     }
 
-    static byte[] write(List<String> libraries) {
+    static byte[] toRdbFile(List<String> libraries) {
         ByteArrayOutputStream file = new ByteArrayOutputStream();
         try (DataOutputStream out = new DataOutputStream(file)) {
-            out.write(BEGIN);
+            out.write(RDB_HEADER);
             for (String library : libraries) {
                 byte[] text = library.getBytes(UTF_8);
-                out.write(LIBRARY);
-                out.write(LENGTH_OF_32_BITS);
+                out.write(RDB_OPCODE_FUNCTION);
+                out.write(RDB_32_BIT_LENGTH_PREFIX);
                 out.writeInt(text.length);
                 out.write(text);
             }
-            out.write(END);
-            out.writeLong(NO_CHECKSUM);
+            out.write(RDB_OPCODE_EOF);
+            out.writeLong(RDB_NO_CHECKSUM);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -80,25 +80,25 @@ public final class Functions {
     }
 
     /** Parses a file that {@link #file} returned, and returns the source code of its libraries. */
-    static List<String> libraries(byte[] file) {
+    static List<String> parseLibraries(byte[] file) {
         List<String> libraries = new ArrayList<>();
         if (file.length == 0) {
             return libraries;
         }
         try {
             ByteBuffer in = ByteBuffer.wrap(file);
-            byte[] begin = new byte[BEGIN.length];
+            byte[] begin = new byte[RDB_HEADER.length];
             in.get(begin);
-            boolean ours = Arrays.equals(begin, BEGIN);
+            boolean ours = Arrays.equals(begin, RDB_HEADER);
             int next = Byte.toUnsignedInt(in.get());
-            while (ours && next == LIBRARY) {
-                ours = Byte.toUnsignedInt(in.get()) == LENGTH_OF_32_BITS;
+            while (ours && next == RDB_OPCODE_FUNCTION) {
+                ours = Byte.toUnsignedInt(in.get()) == RDB_32_BIT_LENGTH_PREFIX;
                 int length = in.getInt();
                 libraries.add(new String(file, in.position(), length, UTF_8));
                 in.position(in.position() + length);
                 next = Byte.toUnsignedInt(in.get());
             }
-            if (ours && next == END) {
+            if (ours && next == RDB_OPCODE_EOF) {
                 return libraries;
             }
         } catch (BufferUnderflowException | IllegalArgumentException | IndexOutOfBoundsException _) {
@@ -111,9 +111,9 @@ public final class Functions {
      * Loads those of the libraries that the Redis node does not have yet. The others are skipped, because a node that
      * is out of memory refuses every load, and each load grows the append-only file.
      */
-    static void load(NodeConnection connection, List<String> libraries) {
+    static void loadMissingLibraries(NodeConnection connection, List<String> libraries) {
         for (String library : libraries) {
-            String name = library.substring(NAMED.length(), library.indexOf('\n'));
+            String name = library.substring(LIBRARY_HEADER_PREFIX.length(), library.indexOf('\n'));
             connection.write(new CommandArguments(Command.FUNCTION)
                     .add(Keyword.LIST)
                     .add("LIBRARYNAME")
@@ -133,19 +133,19 @@ public final class Functions {
                 missing++;
             }
         }
-        connection.expect(missing);
+        connection.awaitSuccessfulReplies(missing);
     }
 
     /** The name of this version's function for the given script. */
-    static String of(Script script) {
-        return "holdfast_" + script.title() + '_' + VERSION;
+    static String functionName(Script script) {
+        return "holdfast_" + script.scriptName() + '_' + VERSION_HASH;
     }
 
     /** The name of this version's function that handles lock requests in the given memory mode. */
-    static String onLocks(Memory memory) {
-        return memory == Memory.FREE
-                ? of(Script.LOCK)
-                : "holdfast_" + memory.name().toLowerCase(Locale.ROOT) + '_' + VERSION;
+    static String lockFunctionName(MemoryMode memoryMode) {
+        return memoryMode == MemoryMode.NORMAL
+                ? functionName(Script.LOCK)
+                : "holdfast_" + memoryMode.name().toLowerCase(Locale.ROOT) + '_' + VERSION_HASH;
     }
 
     /**
@@ -153,8 +153,8 @@ public final class Functions {
      * none on a full node. After each out-of-memory error, the call is retried in the next mode. The names of the last
      * two are part of function names.
      */
-    enum Memory {
-        FREE,
+    enum MemoryMode {
+        NORMAL,
         RESERVE,
         FULL
     }

@@ -12,32 +12,32 @@ import java.util.stream.Stream;
 
 /**
  * Checks that a server is fit to be a Redis node of the set, and whether it may vote, before a connection to it is
- * used. Not thread-safe, except for {@link #objection} and {@link #runId}.
+ * used. Not thread-safe, except for {@link #noVoteReason} and {@link #runId}.
  */
 final class Handshake {
 
-    static final String UNADMITTED = "it may have lost its data and cannot vote until its quarantine is over";
+    static final String QUARANTINED_MESSAGE = "it may have lost its data and cannot vote until its quarantine is over";
 
     private final NodeSet set;
-    private final int node;
+    private final int nodeIndex;
     private final Scripts scripts;
     private volatile String runId = "";
-    private volatile String objection = UNADMITTED;
-    private boolean full;
+    private volatile String noVoteReason = QUARANTINED_MESSAGE;
+    private boolean isOutOfMemory;
 
-    Handshake(NodeSet set, int node) {
+    Handshake(NodeSet set, int nodeIndex) {
         this.set = set;
-        this.node = node;
-        this.scripts = new Scripts(set, node);
+        this.nodeIndex = nodeIndex;
+        this.scripts = new Scripts(set, nodeIndex);
     }
 
     NodeConnection open(Optional<NodeResolver> resolver) {
-        return NodeConnection.open(set.nodes().get(node), set.security(), resolver);
+        return NodeConnection.open(set.nodes().get(nodeIndex), set.security(), resolver);
     }
 
     /** The reason for which the Redis node may not vote. It is meaningful only while the node has no vote. */
-    String objection() {
-        return objection;
+    String noVoteReason() {
+        return noVoteReason;
     }
 
     /** The {@code run_id} of the server process that the last check reached. */
@@ -46,8 +46,8 @@ final class Handshake {
     }
 
     /** Whether the Redis node was out of memory at the last check. */
-    boolean isFull() {
-        return full;
+    boolean isOutOfMemory() {
+        return isOutOfMemory;
     }
 
     /**
@@ -57,23 +57,23 @@ final class Handshake {
      * @throws RuntimeException of any kind if the server is not fit to be a node of this set. {@link Failures} extracts
      *     the reason
      */
-    Optional<Marker> perform(NodeConnection connection) {
-        List<?> status = status(connection);
-        return switch (Replies.text(status, 0)) {
-            case "ADMITTED" -> accept(Marker.parse(Replies.text(status, 4)));
+    Optional<AdmissionMarker> perform(NodeConnection connection) {
+        List<?> status = checkAndReadStatus(connection);
+        return switch (Replies.stringAt(status, 0)) {
+            case "ADMITTED" -> validateMarker(AdmissionMarker.parse(Replies.stringAt(status, 4)));
             case "FORGOTTEN" -> {
-                objection = UNADMITTED;
+                noVoteReason = QUARANTINED_MESSAGE;
                 yield Optional.empty();
             }
-            default -> throw new IllegalStateException(Replies.text(status, 1));
+            default -> throw new IllegalStateException(Replies.stringAt(status, 1));
         };
     }
 
     /** Checks the server, loads the scripts, and returns the raw reply to a status request. */
-    List<?> status(NodeConnection connection) {
-        check(connection);
+    List<?> checkAndReadStatus(NodeConnection connection) {
+        checkServer(connection);
         scripts.load(connection);
-        return ask(connection, new Request.Status(UUID.randomUUID().toString()));
+        return sendNodeRequest(connection, new Request.Status(UUID.randomUUID().toString()));
     }
 
     /**
@@ -81,18 +81,18 @@ final class Handshake {
      *
      * @throws RuntimeException of any kind if the server is not fit to be a Redis node
      */
-    void check(NodeConnection connection) {
-        Map<String, String> info = parse(connection.info());
-        objection(info, set.durable()).ifPresent(failure -> {
+    void checkServer(NodeConnection connection) {
+        Map<String, String> info = parseInfo(connection.info());
+        noVoteReason(info, set.durable()).ifPresent(failure -> {
             throw new Failures.UnfitServerException(failure);
         });
         runId = info.getOrDefault("run_id", "");
         long limit = Long.parseLong(info.getOrDefault("maxmemory", "0"));
-        full = limit > 0 && Long.parseLong(info.getOrDefault("used_memory", "0")) >= limit;
+        isOutOfMemory = limit > 0 && Long.parseLong(info.getOrDefault("used_memory", "0")) >= limit;
     }
 
-    List<?> ask(NodeConnection connection, Request request) {
-        Object answer = connection.call(scripts.onNode(request, false));
+    List<?> sendNodeRequest(NodeConnection connection, Request request) {
+        Object answer = connection.call(scripts.encodeNodeRequest(request, false));
         return answer instanceof List<?> list ? list : List.of(answer);
     }
 
@@ -100,14 +100,14 @@ final class Handshake {
      * Returns the marker if it belongs to this node index and this server process, and has the set's maximum lease
      * duration. Otherwise it records why the node may not vote, and returns empty.
      */
-    Optional<Marker> accept(Marker marker) {
+    Optional<AdmissionMarker> validateMarker(AdmissionMarker marker) {
         long longest = set.maxLease().toMillis();
-        if (!marker.id().equals(set.id(node)) || !marker.boot().equals(runId)) {
-            objection = UNADMITTED;
+        if (!marker.nodeId().equals(set.nodeId(nodeIndex)) || !marker.runId().equals(runId)) {
+            noVoteReason = QUARANTINED_MESSAGE;
             return Optional.empty();
         }
-        if (marker.longestLeaseMillis() != longest) {
-            objection = "the node set has maxLeaseDuration " + marker.longestLeaseMillis() + "ms, not " + longest
+        if (marker.maxLeaseMillis() != longest) {
+            noVoteReason = "the node set has maxLeaseDuration " + marker.maxLeaseMillis() + "ms, not " + longest
                     + "ms; this value cannot change, so create a new node set";
             return Optional.empty();
         }
@@ -115,7 +115,7 @@ final class Handshake {
     }
 
     /** Parses the reply to INFO into its fields. */
-    static Map<String, String> parse(String info) {
+    static Map<String, String> parseInfo(String info) {
         Map<String, String> fields = new HashMap<>();
         info.lines().forEach(line -> {
             int colon = line.indexOf(':');
@@ -127,7 +127,7 @@ final class Handshake {
     }
 
     /** Returns why a server with these INFO fields must not vote; empty if its configuration is acceptable. */
-    static Optional<Failure> objection(Map<String, String> info, boolean durable) {
+    static Optional<Failure> noVoteReason(Map<String, String> info, boolean durable) {
         // Redis calls the field redis_mode, and Valkey server_mode. Check it first, because a Sentinel reports no role.
         String mode = info.getOrDefault("redis_mode", info.getOrDefault("server_mode", ""));
         if (mode.equals("sentinel")) {
@@ -135,7 +135,7 @@ final class Handshake {
                     "it is a Sentinel, not a Redis server; list independent masters that no Sentinel manages"));
         }
         if (mode.isEmpty()) {
-            return Optional.of(new Failure(unreported("mode")));
+            return Optional.of(new Failure(missingInfoFieldMessage("mode")));
         }
         if (!mode.equals("standalone")) {
             return Optional.of(new Failure("it runs in " + mode + " mode; use a standalone server"));
@@ -144,7 +144,7 @@ final class Handshake {
                 .filter(field -> info.getOrDefault(field, "").isEmpty())
                 .findFirst();
         if (missing.isPresent()) {
-            return Optional.of(new Failure(unreported(missing.get())));
+            return Optional.of(new Failure(missingInfoFieldMessage(missing.get())));
         }
         if (!"master".equals(info.get("role"))) {
             return Optional.of(new Failure("it is a replica; use an independent master", FailureCause.REPLICATION));
@@ -164,7 +164,7 @@ final class Handshake {
         return Optional.empty();
     }
 
-    private static String unreported(String field) {
+    private static String missingInfoFieldMessage(String field) {
         return "its INFO does not report " + field + ", so Holdfast cannot use it; some managed services hide this";
     }
 
@@ -172,33 +172,33 @@ final class Handshake {
      * The admission marker: the value that a Redis node stores while it may vote on a node set.
      *
      * @param text the marker as it is stored. Lock requests carry it, and fail unless the node has exactly this marker
-     * @param id the node set's uid and the node index
-     * @param boot the {@code run_id} of the server process that was admitted
-     * @param floor the lower limit of the fencing tokens that the node grants
+     * @param nodeId the node set's uid and the node index
+     * @param runId the {@code run_id} of the server process that was admitted
+     * @param tokenFloor the lower limit of the fencing tokens that the node grants
      * @param generation identifies the node's data, and changes when the node is admitted after losing it
      */
-    record Marker(String text, String id, String boot, String generation, String floor, long longestLeaseMillis) {
+    record AdmissionMarker(String text, String nodeId, String runId, String generation, String tokenFloor, long maxLeaseMillis) {
 
-        private static final int FIELDS = 6;
+        private static final int FIELD_COUNT = 6;
 
         /**
          * Returns the stand-in marker for a quarantined node. It is the nonce that identifies the node's data loss,
          * which guards requests in place of a real marker. The node deletes the nonce when it is admitted again.
          */
-        static Marker ofLoss(String nonce) {
-            return new Marker(nonce, "", "", "", Scripts.digits(0), 0);
+        static AdmissionMarker forQuarantine(String nonce) {
+            return new AdmissionMarker(nonce, "", "", "", Scripts.formatToken(0), 0);
         }
 
-        boolean isOfLoss() {
-            return boot.isEmpty();
+        boolean isForQuarantine() {
+            return runId.isEmpty();
         }
 
-        static Marker parse(String text) {
+        static AdmissionMarker parse(String text) {
             String[] fields = text.split(" ", -1);
-            if (fields.length != FIELDS) {
+            if (fields.length != FIELD_COUNT) {
                 throw new IllegalArgumentException("not a node's marker: \"" + text + "\"");
             }
-            return new Marker(text, fields[0], fields[1], fields[2], fields[3], Long.parseLong(fields[4]));
+            return new AdmissionMarker(text, fields[0], fields[1], fields[2], fields[3], Long.parseLong(fields[4]));
         }
     }
 }

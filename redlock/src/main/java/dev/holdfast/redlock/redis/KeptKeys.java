@@ -18,7 +18,7 @@ import redis.clients.jedis.exceptions.JedisAccessControlException;
  * @hidden
  */
 public final class KeptKeys {
-    private static final byte[] SCRIPT = Scripts.resource("kept.lua");
+    private static final byte[] SCRIPT = Scripts.readScript("kept.lua");
 
     private KeptKeys() {}
 
@@ -42,28 +42,28 @@ public final class KeptKeys {
      */
     public static List<Outcome<Boolean>> copy(
             NodeSet set, Optional<NodeResolver> resolver, List<NodeStatus.State> states) {
-        String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entry("*");
+        String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entryKey("*");
         return NodeCalls.fanOut(
                 set,
-                NodeCalls.TIMEOUT,
+                NodeCalls.CALL_TIMEOUT,
                 node -> new Outcome.Done<>(states.get(node) != NodeStatus.State.UNREACHABLE
-                        && NodeCalls.on(
+                        && NodeCalls.callNode(
                                 set,
                                 resolver,
                                 node,
-                                (_, target) -> copyTo(set, resolver, states, pattern, node, target))),
+                                (_, target) -> copyFromOtherNodes(set, resolver, states, pattern, node, target))),
                 (_, reason) -> new Outcome.Failed<>(reason));
     }
 
-    private static boolean copyTo(
+    private static boolean copyFromOtherNodes(
             NodeSet set,
             Optional<NodeResolver> resolver,
             List<NodeStatus.State> states,
             String pattern,
             int node,
             NodeConnection target) {
-        String state = Handshake.parse(target.info()).getOrDefault("run_id", "") + ' ' + states;
-        if (target.call(command(Command.GET, set.keys().copied())) instanceof byte[] known
+        String state = Handshake.parseInfo(target.info()).getOrDefault("run_id", "") + ' ' + states;
+        if (target.call(command(Command.GET, set.keys().lastCopyKey())) instanceof byte[] known
                 && new String(known, UTF_8).equals(state)) {
             return true;
         }
@@ -71,7 +71,7 @@ public final class KeptKeys {
         for (int other = 0; other < set.nodes().size(); other++) {
             if (other != node && states.get(other) != NodeStatus.State.UNREACHABLE) {
                 try {
-                    NodeCalls.on(set, resolver, other, (_, source) -> copy(pattern, source, target));
+                    NodeCalls.callNode(set, resolver, other, (_, source) -> copy(pattern, source, target));
                 } catch (RuntimeException _) {
                     isComplete = false;
                 }
@@ -80,7 +80,7 @@ public final class KeptKeys {
         // The user of an external node may lack the permission to SCAN. Record the copy as done then, because retries
         // would fill the server's ACL LOG.
         if (isComplete || (set.external() && !mayScan(target))) {
-            target.call(command(Command.SET, set.keys().copied(), state));
+            target.call(command(Command.SET, set.keys().lastCopyKey(), state));
         }
         return isComplete;
     }
@@ -93,14 +93,14 @@ public final class KeptKeys {
                     .add(0)
                     .add(cursor)
                     .add(pattern));
-            cursor = Replies.text(step, 0);
+            cursor = Replies.stringAt(step, 0);
             List<List<?>> entries =
                     step.stream().skip(1).<List<?>>map(entry -> (List<?>) entry).toList();
             if (!entries.isEmpty()) {
                 CommandArguments write =
                         new CommandArguments(Command.EVAL).add(SCRIPT).add(entries.size());
                 entries.forEach(entry -> write.add(entry.getFirst()));
-                entries.forEach(entry -> write.add(entry.get(1)).add(Replies.text(entry, 2)));
+                entries.forEach(entry -> write.add(entry.get(1)).add(Replies.stringAt(entry, 2)));
                 target.call(write);
             }
         } while (!cursor.equals("0"));

@@ -4,8 +4,8 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.BarScript.OpenSlot;
-import dev.holdfast.redlock.redis.BarScript.View;
+import dev.holdfast.redlock.redis.PauseScript.UnpausedSlot;
+import dev.holdfast.redlock.redis.PauseScript.NodePauseState;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -46,27 +46,27 @@ public final class LockBar {
      * How often held slots are polled for a release. It is well below the time for which other waiters hold back after
      * a release.
      */
-    private static final long POLL = Duration.ofMillis(25).toNanos();
+    private static final long RELEASE_POLL_INTERVAL_NANOS = Duration.ofMillis(25).toNanos();
 
     /**
      * The fraction of its lease after which a holder that has not renewed is displaced. A live holder renews after a
      * third of its lease, and the record must be displaced before waiters take it over after a whole lease.
      */
-    private static final double OVERDUE = 0.75;
+    private static final double OVERDUE_LEASE_FRACTION = 0.75;
 
     /**
      * The number of slots that are paused for a sharded lock. Other locks get fewer pause markers, because older
      * versions lift only those.
      */
-    private static final int MOST_SHARDS = Long.SIZE;
+    private static final int MAX_SHARDS = Long.SIZE;
 
     private final String lock;
-    private final int slots;
+    private final int slotCount;
     private final String successor;
     private final Environment environment;
-    private List<Map<Integer, Watched>> watched = List.of();
+    private List<Map<Integer, SlotObservation>> observationsByNode = List.of();
     private Set<Integer> heldSlots = Set.of();
-    private boolean wasBarred;
+    private boolean wasPaused;
 
     /**
      * Prepares to pause a lock without shards.
@@ -82,11 +82,11 @@ public final class LockBar {
      * parameters.
      */
     public static LockBar ofShards(String lock, String successor, Environment environment) {
-        return new LockBar(lock, MOST_SHARDS, successor, environment);
+        return new LockBar(lock, MAX_SHARDS, successor, environment);
     }
 
     private LockBar(String lock, int slots, String successor, Environment environment) {
-        this.slots = slots;
+        this.slotCount = slots;
         this.lock = lock;
         this.successor = successor;
         this.environment = environment;
@@ -113,9 +113,9 @@ public final class LockBar {
     public record Remaining(int slot, String holder, long token, boolean isDisplaced) {}
 
     /** The state of a slot on one Redis node, and since when this instance has seen that state unchanged. */
-    private record Watched(OpenSlot slot, Tick since) {}
+    private record SlotObservation(UnpausedSlot slot, Tick unchangedSince) {}
 
-    private record Seen(View view, Map<Integer, Watched> watched) {}
+    private record NodeObservation(NodePauseState pauseState, Map<Integer, SlotObservation> slotObservations) {}
 
     /**
      * Advances the pause by one step on each Redis node. Repeat the call until the lock is paused, and then at
@@ -136,27 +136,27 @@ public final class LockBar {
      */
     public Survey advance(
             NodeSet set, Optional<NodeResolver> resolver, Predicate<String> mayDisplace, Duration watchFor) {
-        List<Map<Integer, Watched>> before = watched;
+        List<Map<Integer, SlotObservation>> before = observationsByNode;
         Set<Integer> spared = heldSlots;
         Tick began = environment.now();
-        List<Outcome<Seen>> outcomes = SharedNodes.outcomes(set, resolver, (node, connection) -> {
-            BarScript script = new BarScript(set, node, connection, lock);
-            Map<Integer, Watched> known = node < before.size() ? before.get(node) : Map.of();
-            Seen seen = step(script, successor, known, spared, mayDisplace);
-            while (seen.view.open().values().stream().anyMatch(OpenSlot::isHeld)
+        List<Outcome<NodeObservation>> outcomes = SharedNodes.callEachNode(set, resolver, (node, connection) -> {
+            PauseScript script = new PauseScript(set, node, connection, lock);
+            Map<Integer, SlotObservation> known = node < before.size() ? before.get(node) : Map.of();
+            NodeObservation nodeObservation = advanceNode(script, successor, known, spared, mayDisplace);
+            while (nodeObservation.pauseState.unpausedSlots().values().stream().anyMatch(UnpausedSlot::isHeld)
                     && environment.now().mostSince(began) < watchFor.toNanos()
                     && !Thread.currentThread().isInterrupted()) {
-                LockSupport.parkNanos(POLL);
-                seen = step(script, "", seen.watched, spared, mayDisplace);
+                LockSupport.parkNanos(RELEASE_POLL_INTERVAL_NANOS);
+                nodeObservation = advanceNode(script, "", nodeObservation.slotObservations, spared, mayDisplace);
             }
-            return seen;
+            return nodeObservation;
         });
-        watched = outcomes.stream()
+        observationsByNode = outcomes.stream()
                 .map(outcome ->
-                        outcome instanceof Outcome.Done<Seen>(var seen) ? seen.watched : Map.<Integer, Watched>of())
+                        outcome instanceof Outcome.Done<NodeObservation>(var nodeObservation) ? nodeObservation.slotObservations : Map.<Integer, SlotObservation>of())
                 .toList();
-        Survey survey = survey(set, outcomes);
-        wasBarred = survey.isBarred;
+        Survey survey = summarizeOutcomes(set, outcomes);
+        wasPaused = survey.isBarred;
         heldSlots = survey.leases.stream()
                 .filter(lease -> !lease.isDisplaced)
                 .map(Remaining::slot)
@@ -164,84 +164,84 @@ public final class LockBar {
         return survey;
     }
 
-    private Seen step(
-            BarScript script,
+    private NodeObservation advanceNode(
+            PauseScript script,
             String queueAs,
-            Map<Integer, Watched> known,
+            Map<Integer, SlotObservation> known,
             Set<Integer> spared,
             Predicate<String> mayDisplace) {
         Tick sent = environment.now();
-        View view = script.call(
-                slots,
+        NodePauseState nodePauseState = script.runSteps(
+                slotCount,
                 queueAs,
                 slot -> Optional.ofNullable(known.get(slot))
                         .flatMap(at -> nextStep(at, sent, mayDisplace))
-                        .orElse(spared.contains(slot) ? BarScript.SPARE : BarScript.BAR));
+                        .orElse(spared.contains(slot) ? PauseScript.STEP_PAUSE_UNLESS_MISSING : PauseScript.STEP_PAUSE));
         // Like a contender, measure how long a record is unchanged from the arrival of the response.
         Tick received = environment.now();
-        Map<Integer, Watched> now = new HashMap<>();
-        view.open().forEach((slot, open) -> {
-            Watched earlier = known.get(slot);
-            now.put(slot, earlier != null && earlier.slot.equals(open) ? earlier : new Watched(open, received));
+        Map<Integer, SlotObservation> updated = new HashMap<>();
+        nodePauseState.unpausedSlots().forEach((slot, open) -> {
+            SlotObservation earlier = known.get(slot);
+            updated.put(slot, earlier != null && earlier.slot.equals(open) ? earlier : new SlotObservation(open, received));
         });
-        return new Seen(view, now);
+        return new NodeObservation(nodePauseState, updated);
     }
 
-    private static Optional<String> nextStep(Watched at, Tick now, Predicate<String> mayDisplace) {
-        double leases = now.leastSince(at.since) / (at.slot.leaseMillis() * 1e6);
-        if (at.slot.isDisplaced()) {
-            return leases >= 1 ? Optional.of(at.slot.record()) : Optional.empty();
+    private static Optional<String> nextStep(SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
+        double elapsedLeases = now.leastSince(observation.unchangedSince) / (observation.slot.leaseMillis() * 1e6);
+        if (observation.slot.isDisplaced()) {
+            return elapsedLeases >= 1 ? Optional.of(observation.slot.leaseRecord()) : Optional.empty();
         }
-        return at.slot.isHeld() && (leases >= OVERDUE || mayDisplace.test(holder(at.slot)))
-                ? Optional.of(at.slot.attempt())
+        return observation.slot.isHeld() && (elapsedLeases >= OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
+                ? Optional.of(observation.slot.attemptId())
                 : Optional.empty();
     }
 
-    private static String holder(OpenSlot slot) {
-        return slot.attempt().substring(slot.attempt().indexOf('@') + 1);
+    private static String holderName(UnpausedSlot slot) {
+        return slot.attemptId().substring(slot.attemptId().indexOf('@') + 1);
     }
 
-    private Survey survey(NodeSet set, List<Outcome<Seen>> outcomes) {
+    private Survey summarizeOutcomes(NodeSet set, List<Outcome<NodeObservation>> outcomes) {
         // An external server votes only if the other nodes record it as a member. That check opens many connections, so
         // it runs only until the lock is first confirmed as paused.
         List<NodeStatus> external = set.external()
-                        && !wasBarred
-                        && watched.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)
+                        && !wasPaused
+                        && observationsByNode.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)
                 ? NodeSetAdmin.inspect(set)
                 : List.of();
-        List<View> voting = new ArrayList<>();
+        List<NodePauseState> voting = new ArrayList<>();
         List<String> faults = new ArrayList<>();
         for (int node = 0; node < outcomes.size(); node++) {
             boolean isRecorded = external.isEmpty() || external.get(node).state() == NodeStatus.State.VOTING;
             switch (outcomes.get(node)) {
-                case Outcome.Done<Seen>(var seen) when seen.view.votes() && isRecorded -> voting.add(seen.view);
-                case Outcome.Done<Seen> _ -> faults.add(set.nodes().get(node) + ": it does not vote yet");
-                case Outcome.Failed<Seen>(var reason) -> faults.add(set.nodes().get(node) + ": " + reason);
+                case Outcome.Done<NodeObservation>(var nodeObservation) when nodeObservation.pauseState.isVoting() && isRecorded -> voting.add(nodeObservation.pauseState);
+                case Outcome.Done<NodeObservation> _ -> faults.add(set.nodes().get(node) + ": it does not vote yet");
+                case Outcome.Failed<NodeObservation>(var reason) -> faults.add(set.nodes().get(node) + ": " + reason);
             }
         }
-        List<Integer> open = IntStream.range(0, slots)
+        List<Integer> open = IntStream.range(0, slotCount)
                 .filter(slot -> voting.stream()
-                                .filter(view -> !view.open().containsKey(slot))
+                                .filter(nodePauseState -> !nodePauseState.unpausedSlots().containsKey(slot))
                                 .count()
                         < NodeCalls.quorum(set))
                 .boxed()
                 .toList();
         return new Survey(
                 open.isEmpty(),
-                voting.stream().mapToLong(View::greatest).max().orElse(0),
-                open.stream().flatMap(slot -> leases(slot, voting).stream()).toList(),
+                voting.stream().mapToLong(NodePauseState::greatestToken).max().orElse(0),
+                open.stream().flatMap(slot -> remainingLeases(slot, voting).stream()).toList(),
                 List.copyOf(faults));
     }
 
-    private static List<Remaining> leases(int slot, List<View> voting) {
+    private static List<Remaining> remainingLeases(int slot, List<NodePauseState> voting) {
         Map<String, Remaining> byAttempt = new LinkedHashMap<>();
         voting.stream()
-                .map(view -> view.open().get(slot))
+                .map(nodePauseState -> nodePauseState.unpausedSlots().get(slot))
                 .filter(Objects::nonNull)
-                .filter(open -> !open.attempt().isEmpty())
+                .filter(open -> !open.attemptId().isEmpty())
                 .forEach(open -> byAttempt.merge(
-                        open.attempt(),
-                        new Remaining(slot, holder(open), open.number(), open.isDisplaced()),
+                        open.attemptId(),
+                        new Remaining(slot, holderName(open), open.token(), open.isDisplaced()),
                         (one, other) -> new Remaining(
                                 slot,
                                 one.holder,
@@ -266,12 +266,12 @@ public final class LockBar {
      * @hidden
      */
     public static boolean lift(NodeSet set, Optional<NodeResolver> resolver, String lock) {
-        return SharedNodes.outcomes(
+        return SharedNodes.callEachNode(
                         set,
                         resolver,
                         (node, connection) ->
-                                new BarScript(set, node, connection, lock).call(MOST_SHARDS, "", _ -> BarScript.LIFT))
+                                new PauseScript(set, node, connection, lock).runSteps(MAX_SHARDS, "", _ -> PauseScript.STEP_LIFT_PAUSE))
                 .stream()
-                .allMatch(outcome -> outcome instanceof Outcome.Done<View>);
+                .allMatch(outcome -> outcome instanceof Outcome.Done<NodePauseState>);
     }
 }

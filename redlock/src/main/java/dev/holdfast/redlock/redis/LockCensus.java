@@ -24,9 +24,9 @@ import java.util.stream.Stream;
  */
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
 
-    private static final Pattern HELD = Pattern.compile(
+    private static final Pattern HELD_ENTRY_PATTERN = Pattern.compile(
             "(?<number>\\d{16}) (?<attempt>[^~ @]+@(?<holder>\\S{1,317})) (?<operation>\\d{1,18}) (?<lease>\\d{1,9}) .*");
-    private static final Pattern WAITER = Pattern.compile("(?<place>\\d{16})\\.[^@]+@(?<name>\\S{1,317})");
+    private static final Pattern WAITER_PATTERN = Pattern.compile("(?<place>\\d{16})\\.[^@]+@(?<name>\\S{1,317})");
 
     /**
      * A lease as it is stored on a quorum of Redis nodes.
@@ -39,28 +39,28 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
     public record ShownLease(Holder holder, long operation, Duration length) {}
 
     /** The raw state of a lock on one Redis node. The entry and the collections are empty if the node stores none. */
-    record Stored(String entry, List<String> queue, Set<String> pausing, long nodeMillis) {}
+    record StoredLockState(String entry, List<String> waitQueue, Set<String> pausingClusters, long nodeTimeMillis) {}
 
-    static LockCensus of(List<Stored> nodes, int quorum) {
+    static LockCensus of(List<StoredLockState> nodes, int quorum) {
         return new LockCensus(
                 lease(nodes, quorum),
                 nodes.stream().flatMap(LockCensus::waiters).collect(Collectors.toUnmodifiableSet()),
                 nodes.stream()
-                        .flatMap(node -> node.pausing.stream())
+                        .flatMap(node -> node.pausingClusters.stream())
                         .filter(cluster -> nodes.stream()
-                                        .filter(node -> node.pausing.contains(cluster))
+                                        .filter(node -> node.pausingClusters.contains(cluster))
                                         .count()
                                 >= quorum)
                         .collect(Collectors.toUnmodifiableSet()),
                 nodes.stream()
-                        .map(Stored::pausing)
+                        .map(StoredLockState::pausingClusters)
                         .filter(clusters -> !clusters.isEmpty())
                         .collect(Collectors.toUnmodifiableSet()));
     }
 
-    private static Optional<ShownLease> lease(List<Stored> nodes, int quorum) {
+    private static Optional<ShownLease> lease(List<StoredLockState> nodes, int quorum) {
         return nodes.stream()
-                .map(node -> HELD.matcher(node.entry))
+                .map(node -> HELD_ENTRY_PATTERN.matcher(node.entry))
                 .filter(Matcher::matches)
                 .collect(Collectors.groupingBy(entry -> entry.group("attempt")))
                 .values()
@@ -72,23 +72,23 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                         // that quorum.
                         new Holder(
                                 entries.getFirst().group("holder"),
-                                greatestFirst(entries, "number").get(quorum - 1)),
-                        greatestFirst(entries, "operation").getFirst(),
-                        Duration.ofMillis(greatestFirst(entries, "lease").getFirst())));
+                                fieldValuesDescending(entries, "number").get(quorum - 1)),
+                        fieldValuesDescending(entries, "operation").getFirst(),
+                        Duration.ofMillis(fieldValuesDescending(entries, "lease").getFirst())));
     }
 
-    private static List<Long> greatestFirst(List<Matcher> entries, String field) {
+    private static List<Long> fieldValuesDescending(List<Matcher> entries, String field) {
         return entries.stream()
                 .map(entry -> Long.valueOf(entry.group(field)))
                 .sorted(Comparator.reverseOrder())
                 .toList();
     }
 
-    private static Stream<String> waiters(Stored node) {
-        return node.queue.stream()
-                .map(WAITER::matcher)
+    private static Stream<String> waiters(StoredLockState node) {
+        return node.waitQueue.stream()
+                .map(WAITER_PATTERN::matcher)
                 .filter(Matcher::matches)
-                .filter(waiter -> Standing.couldWork(Long.parseLong(waiter.group("place")), node.nodeMillis * 1000))
+                .filter(waiter -> Standing.couldWork(Long.parseLong(waiter.group("place")), node.nodeTimeMillis * 1000))
                 .map(waiter -> waiter.group("name"));
     }
 }

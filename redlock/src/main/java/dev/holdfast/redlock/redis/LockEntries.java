@@ -4,7 +4,7 @@ import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.redis.LockCensus.ShownLease;
-import dev.holdfast.redlock.redis.LockCensus.Stored;
+import dev.holdfast.redlock.redis.LockCensus.StoredLockState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,26 +27,26 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  */
 public final class LockEntries {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration READ_TIMEOUT = Duration.ofSeconds(5);
 
     /** The number of keys per read. A Redis node sends this many entries in less than a millisecond. */
-    private static final int BATCH = 500;
+    private static final int BATCH_SIZE = 500;
 
     /** The maximum size of a value that is used. No script writes a longer lock entry or admission marker. */
-    private static final int LONGEST = 1024;
+    private static final int MAX_VALUE_BYTES = 1024;
 
     /** Matches a lock's entry. The comment at the top of {@code lock.lua} explains its fields. */
-    private static final Pattern ENTRY =
+    private static final Pattern ENTRY_PATTERN =
             Pattern.compile("(?<number>\\d{16}) (?<holder>\\S+) \\d+ \\d+ \\d (?<owner>\\S+)");
 
     private final int quorum;
 
     /** For each Redis node, and for the uid of each node set on which it votes, the entries by Redis key. */
-    private final List<Map<String, Map<String, String>>> nodes;
+    private final List<Map<String, Map<String, String>>> entriesByNode;
 
     private LockEntries(int quorum, List<Map<String, Map<String, String>>> nodes) {
         this.quorum = quorum;
-        this.nodes = nodes;
+        this.entriesByNode = nodes;
     }
 
     /**
@@ -72,11 +72,11 @@ public final class LockEntries {
                 NodeCalls.quorum(set),
                 NodeCalls.fanOut(
                         set,
-                        TIMEOUT,
-                        place -> NodeCalls.on(
+                        READ_TIMEOUT,
+                        nodeIndex -> NodeCalls.callNode(
                                 set,
                                 resolver,
-                                place,
+                                nodeIndex,
                                 (node, connection) -> read(set, resolver, node, connection, slots)),
                         (_, _) -> Map.of()));
     }
@@ -96,17 +96,17 @@ public final class LockEntries {
             // Retry with truncated reads. One tenant can write values that are too large for a reply, and that must not
             // hide the locks of the other tenants.
             connection.abort();
-            return NodeCalls.on(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
+            return NodeCalls.callNode(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
         }
     }
 
     private static Map<String, Map<String, String>> read(
-            NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots, boolean isWary) {
+            NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots, boolean truncateValues) {
         Handshake handshake = new Handshake(set, node);
-        handshake.check(connection);
+        handshake.checkServer(connection);
         List<String> uids = List.copyOf(slots.keySet());
-        List<String> markers = values(
-                connection, uids.stream().map(uid -> new NodeKeys(uid).marker()).toList(), isWary);
+        List<String> markers = readValues(
+                connection, uids.stream().map(uid -> new NodeKeys(uid).admissionMarkerKey()).toList(), truncateValues);
 
         Map<String, Map<String, String>> bySet = new HashMap<>();
         Map<String, String> entries = new HashMap<>();
@@ -117,12 +117,12 @@ public final class LockEntries {
                 bySet.put(uid, entries);
                 slots.getOrDefault(uid, Map.of()).forEach((lock, count) -> {
                     for (int slot = 0; slot < count; slot++) {
-                        keys.add(key(uid, lock, slot));
+                        keys.add(entryKey(uid, lock, slot));
                     }
                 });
             }
         }
-        List<String> texts = values(connection, keys, isWary);
+        List<String> texts = readValues(connection, keys, truncateValues);
         for (int i = 0; i < keys.size(); i++) {
             entries.put(keys.get(i), texts.get(i));
         }
@@ -132,29 +132,29 @@ public final class LockEntries {
     /**
      * Reads the values of the keys in batches. A missing or oversized value is returned as an empty string.
      *
-     * @param isWary whether to read only the start of each value, which costs Redis several times as much
+     * @param truncateValues whether to read only the start of each value, which costs Redis several times as much
      */
-    private static List<String> values(NodeConnection connection, List<String> keys, boolean isWary) {
+    private static List<String> readValues(NodeConnection connection, List<String> keys, boolean truncateValues) {
         List<String> values = new ArrayList<>(keys.size());
-        for (int from = 0; from < keys.size(); from += BATCH) {
-            List<String> some = keys.subList(from, Math.min(from + BATCH, keys.size()));
+        for (int from = 0; from < keys.size(); from += BATCH_SIZE) {
+            List<String> some = keys.subList(from, Math.min(from + BATCH_SIZE, keys.size()));
             List<?> replies;
-            if (isWary) {
-                some.forEach(key -> connection.write(command(Command.GETRANGE, key, "0", Integer.toString(LONGEST))));
+            if (truncateValues) {
+                some.forEach(key -> connection.write(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
                 replies = connection.getMany(some.size());
             } else {
                 replies = (List<?>) connection.call(command(Command.MGET, some.toArray(String[]::new)));
             }
             for (int i = 0; i < some.size(); i++) {
                 values.add(
-                        replies.get(i) instanceof byte[] text && text.length <= LONGEST ? new String(text, UTF_8) : "");
+                        replies.get(i) instanceof byte[] text && text.length <= MAX_VALUE_BYTES ? new String(text, UTF_8) : "");
             }
         }
         return values;
     }
 
-    private static String key(String uid, String lock, int slot) {
-        return new NodeKeys(uid).entry(NodeKeys.slot(lock, slot));
+    private static String entryKey(String uid, String lock, int slot) {
+        return new NodeKeys(uid).entryKey(NodeKeys.slotName(lock, slot));
     }
 
     /**
@@ -162,13 +162,13 @@ public final class LockEntries {
      * about the set.
      */
     public boolean hasQuorum(String uid) {
-        return nodes.stream().filter(node -> node.containsKey(uid)).count() >= quorum;
+        return entriesByNode.stream().filter(node -> node.containsKey(uid)).count() >= quorum;
     }
 
     /** The lease of this slot that a quorum of Redis nodes has, if any. Its holder may have crashed. */
     public Optional<ShownLease> lease(String uid, String lock, int slot) {
-        List<Stored> stored = texts(uid, lock, slot)
-                .map(text -> new Stored(text, List.of(), Set.of(), 0))
+        List<StoredLockState> stored = entriesOfSlot(uid, lock, slot)
+                .map(text -> new StoredLockState(text, List.of(), Set.of(), 0))
                 .toList();
         return LockCensus.of(stored, quorum).lease();
     }
@@ -182,17 +182,17 @@ public final class LockEntries {
      * @param token the fencing token of a lease that was acquired before this snapshot was requested
      */
     public boolean hasEnded(String uid, String lock, int slot, String holder, long token) {
-        List<Matcher> entries = texts(uid, lock, slot)
-                .map(ENTRY::matcher)
+        List<Matcher> entries = entriesOfSlot(uid, lock, slot)
+                .map(ENTRY_PATTERN::matcher)
                 .filter(Matcher::matches)
                 .toList();
-        if (entries.stream().filter(entry -> isWithout(entry, holder, token)).count() >= quorum) {
+        if (entries.stream().filter(entry -> provesLeaseEnded(entry, holder, token)).count() >= quorum) {
             return true;
         }
         // The same process may have acquired the lock again. A single node may have given the original lease a number
         // above its token, but a quorum has given it exactly the token, so require a quorum.
         return entries.stream()
-                .filter(entry -> number(entry) > token && entry.group("holder").equals(entry.group("owner")))
+                .filter(entry -> tokenOf(entry) > token && entry.group("holder").equals(entry.group("owner")))
                 .collect(Collectors.groupingBy(entry -> entry.group("holder"), Collectors.counting()))
                 .values()
                 .stream()
@@ -200,27 +200,27 @@ public final class LockEntries {
     }
 
     /** Whether this entry proves that its Redis node has reached the token, and does not have that lease any more. */
-    private static boolean isWithout(Matcher entry, String name, long token) {
+    private static boolean provesLeaseEnded(Matcher entry, String name, long token) {
         String holder = entry.group("holder");
         if (holder.equals("!")) {
             // A pause marker keeps a displaced lease in its owner field for as long as that lease may be valid.
-            return entry.group("owner").equals("-") && number(entry) >= token;
+            return entry.group("owner").equals("-") && tokenOf(entry) >= token;
         }
         if (holder.equals("-") || holder.startsWith("~")) {
-            return number(entry) >= token;
+            return tokenOf(entry) >= token;
         }
         // A greater number alone proves nothing, because a failed attempt or a restart of the node can raise the number
         // of a lease that is still valid.
-        return number(entry) > token && !holder.endsWith('@' + name) && !holder.contains('@' + name + '.');
+        return tokenOf(entry) > token && !holder.endsWith('@' + name) && !holder.contains('@' + name + '.');
     }
 
-    private static long number(Matcher entry) {
+    private static long tokenOf(Matcher entry) {
         return Long.parseLong(entry.group("number"));
     }
 
-    private Stream<String> texts(String uid, String lock, int slot) {
-        String key = key(uid, lock, slot);
-        return nodes.stream()
+    private Stream<String> entriesOfSlot(String uid, String lock, int slot) {
+        String key = entryKey(uid, lock, slot);
+        return entriesByNode.stream()
                 .flatMap(node -> Stream.ofNullable(node.get(uid)))
                 .flatMap(entries -> Stream.ofNullable(entries.get(key)));
     }

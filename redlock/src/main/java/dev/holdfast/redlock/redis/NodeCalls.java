@@ -19,20 +19,20 @@ import redis.clients.jedis.Protocol.Command;
  */
 final class NodeCalls {
 
-    static final Duration TIMEOUT = Duration.ofSeconds(20);
+    static final Duration CALL_TIMEOUT = Duration.ofSeconds(20);
 
     private NodeCalls() {}
 
     /** An operation on one Redis node. Any exception means that the node is currently unusable. */
     @FunctionalInterface
-    interface OnNode<T> {
-        T on(int node, NodeConnection connection);
+    interface NodeOperation<T> {
+        T run(int node, NodeConnection connection);
     }
 
     /** Supplies the result for a Redis node that is currently unusable. The reason is a message for users. */
     @FunctionalInterface
-    interface OnFailure<T> {
-        T on(int node, String reason);
+    interface FailureHandler<T> {
+        T resultFor(int node, String reason);
     }
 
     /** The size of a majority of the given number of nodes. */
@@ -44,19 +44,19 @@ final class NodeCalls {
         return quorum(set.nodes().size());
     }
 
-    /** Runs the operation on a new connection to each Redis node, in parallel, for at most {@link #TIMEOUT}. */
-    static <T> List<T> onEach(NodeSet set, Optional<NodeResolver> resolver, OnNode<T> work, OnFailure<T> failed) {
-        return fanOut(set, TIMEOUT, node -> on(set, resolver, node, work), failed);
+    /** Runs the operation on a new connection to each Redis node, in parallel, for at most {@link #CALL_TIMEOUT}. */
+    static <T> List<T> callEachNode(NodeSet set, Optional<NodeResolver> resolver, NodeOperation<T> work, FailureHandler<T> failed) {
+        return fanOut(set, CALL_TIMEOUT, node -> callNode(set, resolver, node, work), failed);
     }
 
     /**
      * Runs the operation on a new connection to one Redis node, and closes that connection. Exceptions of the
      * connection and of the operation propagate.
      */
-    static <T> T on(NodeSet set, Optional<NodeResolver> resolver, int node, OnNode<T> work) {
+    static <T> T callNode(NodeSet set, Optional<NodeResolver> resolver, int node, NodeOperation<T> work) {
         NodeConnection connection = NodeConnection.open(set.nodes().get(node), set.security(), resolver);
         try {
-            return work.on(node, connection);
+            return work.run(node, connection);
         } finally {
             connection.abort();
         }
@@ -66,7 +66,7 @@ final class NodeCalls {
      * Runs a call for each node index in parallel, each on a virtual thread. The timeout applies to the whole call,
      * because a response that arrives byte by byte never triggers a read timeout.
      */
-    static <T> List<T> fanOut(NodeSet set, Duration timeout, IntFunction<T> call, OnFailure<T> failed) {
+    static <T> List<T> fanOut(NodeSet set, Duration timeout, IntFunction<T> call, FailureHandler<T> failed) {
         List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
                 .<Callable<T>>mapToObj(node -> () -> call.apply(node))
                 .toList();
@@ -77,8 +77,8 @@ final class NodeCalls {
                     .mapToObj(node -> switch (done.get(node).state()) {
                         case SUCCESS -> done.get(node).resultNow();
                         case FAILED ->
-                            failed.on(node, Failures.describe(done.get(node).exceptionNow()));
-                        case CANCELLED, RUNNING -> failed.on(node, Failures.NO_ANSWER.reason());
+                            failed.resultFor(node, Failures.describe(done.get(node).exceptionNow()));
+                        case CANCELLED, RUNNING -> failed.resultFor(node, Failures.RESPONSE_TIMED_OUT.reason());
                     })
                     .toList();
         } catch (InterruptedException e) {

@@ -16,56 +16,56 @@ import redis.clients.jedis.Protocol.Command;
  * The client connections of one Redis node. It closes surplus connections when few are free, because Redis has no
  * connection limit per user.
  *
- * @param received the number of connections that the node has ever accepted, which is about the id of the newest one
- * @param node the operator's own connection to the node
- * @param connected the number of open connections
- * @param limit the node's {@code maxclients}
+ * @param totalConnectionsReceived the number of connections that the node has ever accepted, which is about the id of the newest one
+ * @param adminConnection the operator's own connection to the node
+ * @param connectedClients the number of open connections
+ * @param maxClients the node's {@code maxclients}
  */
-record NodeClients(NodeConnection node, long connected, long limit, long received) {
-    private static final Pattern CLIENT = Pattern.compile("\\bid=(\\d+) addr=(\\S+):\\d+ .* user=(\\S+)");
+record NodeClients(NodeConnection adminConnection, long connectedClients, long maxClients, long totalConnectionsReceived) {
+    private static final Pattern CLIENT_LIST_LINE_PATTERN = Pattern.compile("\\bid=(\\d+) addr=(\\S+):\\d+ .* user=(\\S+)");
 
     /** The number of client ids per CLIENT LIST command. A list of all connections would be too large for one reply. */
-    private static final int BATCH = 500;
+    private static final int ID_BATCH_SIZE = 500;
 
-    private static final int MOST_IDS = 100_000;
+    private static final int MAX_SCANNED_CLIENT_IDS = 100_000;
 
     /**
      * The number of connections per IP address that are never closed as surplus. A sidecar has one connection, or
      * briefly two.
      */
-    private static final int FROM_ONE_ADDRESS = 8;
+    private static final int ALLOWED_CONNECTIONS_PER_ADDRESS = 8;
 
     private record Client(String id, String address, String user) {}
 
-    boolean areScarce() {
-        return limit > 0 && connected * 10 >= limit * 9;
+    boolean isNearConnectionLimit() {
+        return maxClients > 0 && connectedClients * 10 >= maxClients * 9;
     }
 
     /**
      * Closes surplus connections of the user that has the most, until a fifth of the limit is free. From each IP
      * address, it closes the newest connections beyond what sidecars need. Returns that user.
      */
-    Optional<String> closeSurplus() {
+    Optional<String> closeSurplusConnections() {
         Optional<List<Client>> busiest =
-                newest().stream().collect(Collectors.groupingBy(Client::user)).values().stream()
+                listClientsNewestFirst().stream().collect(Collectors.groupingBy(Client::user)).values().stream()
                         .max(Comparator.comparingInt(List::size));
         busiest.ifPresent(clients -> clients.stream().collect(Collectors.groupingBy(Client::address)).values().stream()
-                .flatMap(ofAddress -> ofAddress.stream().limit(Math.max(0, ofAddress.size() - FROM_ONE_ADDRESS)))
-                .limit(connected - limit * 4 / 5)
-                .forEach(client -> node.call(command(Command.CLIENT, "KILL", "ID", client.id))));
+                .flatMap(ofAddress -> ofAddress.stream().limit(Math.max(0, ofAddress.size() - ALLOWED_CONNECTIONS_PER_ADDRESS)))
+                .limit(connectedClients - maxClients * 4 / 5)
+                .forEach(client -> adminConnection.call(command(Command.CLIENT, "KILL", "ID", client.id))));
         return busiest.map(clients -> clients.getFirst().user);
     }
 
-    private List<Client> newest() {
+    private List<Client> listClientsNewestFirst() {
         List<Client> clients = new ArrayList<>();
-        for (long id = received + BATCH;
-                id > Math.max(0, received - MOST_IDS) && clients.size() < connected;
-                id -= BATCH) {
+        for (long id = totalConnectionsReceived + ID_BATCH_SIZE;
+                id > Math.max(0, totalConnectionsReceived - MAX_SCANNED_CLIENT_IDS) && clients.size() < connectedClients;
+                id -= ID_BATCH_SIZE) {
             CommandArguments list = command(Command.CLIENT, "LIST", "ID");
-            for (long each = id; each > Math.max(0, id - BATCH); each--) {
+            for (long each = id; each > Math.max(0, id - ID_BATCH_SIZE); each--) {
                 list.add(each);
             }
-            CLIENT.matcher(new String((byte[]) node.call(list), UTF_8))
+            CLIENT_LIST_LINE_PATTERN.matcher(new String((byte[]) adminConnection.call(list), UTF_8))
                     .results()
                     .forEach(found -> clients.add(new Client(found.group(1), found.group(2), found.group(3))));
         }

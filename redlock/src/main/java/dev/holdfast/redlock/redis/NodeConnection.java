@@ -47,14 +47,14 @@ import redis.clients.jedis.util.RedisInputStream;
  */
 final class NodeConnection extends Connection {
 
-    private static final int CONNECT_MILLIS = 1000;
-    private static final int HANDSHAKE_MILLIS = 1000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1000;
+    private static final int READ_TIMEOUT_MILLIS = 1000;
 
     /**
      * The format of the in-memory trust store, which is written and read for each TLS connection. With PKCS12, key
      * derivation would cost 60 ms of CPU time.
      */
-    private static final String TRUST_STORE = "JKS";
+    private static final String TRUST_STORE_TYPE = "JKS";
 
     /** The size of the send buffer. It exceeds what is ever in flight, so a write to a working node does not block. */
     private static final int SEND_BUFFER_BYTES = 256 * 1024;
@@ -69,7 +69,7 @@ final class NodeConnection extends Connection {
     /** The TCP socket, beneath TLS if that is used. Unlike closing a TLS socket, closing this one never blocks. */
     private final Socket tcpSocket;
 
-    private final RedisInputStream replies;
+    private final RedisInputStream replyStream;
 
     /** Incremented before and after each write of {@link #send}, so it is odd during one. */
     private final AtomicLong writeSequence = new AtomicLong();
@@ -79,12 +79,12 @@ final class NodeConnection extends Connection {
     /** Whether the reader thread has received bytes, and has not yet returned to the socket for more. */
     private volatile boolean isDispatching;
 
-    private boolean opened;
+    private boolean isInitialized;
 
     private NodeConnection(Socket tcpSocket, Socket plaintextSocket) throws IOException {
         super(() -> plaintextSocket);
         this.tcpSocket = tcpSocket;
-        this.replies = new RedisInputStream(new BoundedReplies(new DispatchTracker(plaintextSocket.getInputStream())));
+        this.replyStream = new RedisInputStream(new ReplyLimitingInputStream(new DispatchTracker(plaintextSocket.getInputStream())));
     }
 
     /** Connects and authenticates, using the system's DNS resolver. */
@@ -99,16 +99,16 @@ final class NodeConnection extends Connection {
      */
     static NodeConnection open(NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver) {
         if (node.fallbackHost().isEmpty()) {
-            return open(node, node.host(), CONNECT_MILLIS, security, resolver);
+            return open(node, node.host(), CONNECT_TIMEOUT_MILLIS, security, resolver);
         }
         try {
-            return open(node, node.host(), CONNECT_MILLIS / 2, security, resolver);
+            return open(node, node.host(), CONNECT_TIMEOUT_MILLIS / 2, security, resolver);
         } catch (JedisException first) {
-            if (Failures.isRefusal(first)) {
+            if (Failures.isLoginOrCertificateRejected(first)) {
                 throw first;
             }
             try {
-                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, resolver);
+                return open(node, node.fallbackHost().get(), CONNECT_TIMEOUT_MILLIS / 2, security, resolver);
             } catch (JedisException second) {
                 // The fallback host need not exist, so prefer the first failure to a failed DNS lookup of the fallback.
                 throw second.getCause() instanceof UnknownHostException ? first : second;
@@ -130,7 +130,7 @@ final class NodeConnection extends Connection {
                     connectMillis);
             try {
                 SslOptions tls = config.getSslOptions();
-                return logIn(socket, tls == null ? socket : secure(socket, node, tls), config);
+                return logIn(socket, tls == null ? socket : wrapInTls(socket, node, tls), config);
             } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
                 socket.close();
                 throw e;
@@ -151,7 +151,7 @@ final class NodeConnection extends Connection {
                 socket.setTcpNoDelay(true);
                 socket.setSoLinger(true, 0); // Discard unsent requests on close.
                 socket.setSendBufferSize(SEND_BUFFER_BYTES);
-                socket.setSoTimeout(HANDSHAKE_MILLIS);
+                socket.setSoTimeout(READ_TIMEOUT_MILLIS);
                 socket.connect(new InetSocketAddress(untried.removeLast(), port), connectMillis);
                 return socket;
             } catch (IOException e) {
@@ -163,7 +163,7 @@ final class NodeConnection extends Connection {
         }
     }
 
-    private static Socket secure(Socket socket, NodeSet.Endpoint node, SslOptions options)
+    private static Socket wrapInTls(Socket socket, NodeSet.Endpoint node, SslOptions options)
             throws IOException, GeneralSecurityException {
         SSLSocket secured = (SSLSocket)
                 options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
@@ -176,7 +176,7 @@ final class NodeConnection extends Connection {
             throws IOException {
         NodeConnection connection = new NodeConnection(tcpSocket, plaintextSocket);
         connection.initializeFromClientConfig(config);
-        connection.opened = true;
+        connection.isInitialized = true;
         return connection;
     }
 
@@ -184,15 +184,15 @@ final class NodeConnection extends Connection {
     private static JedisClientConfig config(NodeSet.Security security) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .resp3()
-                .connectionTimeoutMillis(CONNECT_MILLIS)
-                .socketTimeoutMillis(HANDSHAKE_MILLIS)
+                .connectionTimeoutMillis(CONNECT_TIMEOUT_MILLIS)
+                .socketTimeoutMillis(READ_TIMEOUT_MILLIS)
                 // Holdfast's ACL users may not run CLIENT SETINFO, and each denial would appear in the server's ACL
                 // LOG.
                 .clientSetInfoConfig(ClientSetInfoConfig.DISABLED)
                 .clientName("holdfast");
         Optional<NodeSet.Credentials> credentials = security.credentials().get();
         credentials.ifPresent(login -> config.user(login.user()).password(login.password()));
-        security.certificateAuthority().ifPresent(authority -> config.sslOptions(trusting(authority.get())));
+        security.certificateAuthority().ifPresent(authority -> config.sslOptions(sslOptionsTrusting(authority.get())));
         return config.build();
     }
 
@@ -204,7 +204,7 @@ final class NodeConnection extends Connection {
      */
     @Override
     public void connect() {
-        if (opened && !isConnected()) {
+        if (isInitialized && !isConnected()) {
             throw new JedisConnectionException("the connection has ended");
         }
         super.connect();
@@ -222,7 +222,7 @@ final class NodeConnection extends Connection {
             throw e;
         } catch (RuntimeException _) {
             abort();
-            throw new JedisConnectionException(Failures.NOT_REDIS);
+            throw new JedisConnectionException(Failures.NOT_REDIS_MESSAGE);
         }
     }
 
@@ -237,7 +237,7 @@ final class NodeConnection extends Connection {
             throw new JedisConnectionException("Attempting to read from a broken connection.");
         }
         try {
-            return Protocol.read(replies);
+            return Protocol.read(replyStream);
         } catch (JedisDataException refusal) {
             throw refusal;
         } catch (RuntimeException | Error e) {
@@ -257,8 +257,8 @@ final class NodeConnection extends Connection {
     void listen(
             Thread.Builder reader, Consumer<Object> onReply, Consumer<List<?>> onPush, Consumer<Throwable> onFailure) {
         try {
-            if (replies.available() > 0) {
-                throw new IllegalStateException(Failures.UNREQUESTED);
+            if (replyStream.available() > 0) {
+                throw new IllegalStateException(Failures.UNEXPECTED_REPLY_MESSAGE);
             }
             tcpSocket.setSoTimeout(0);
         } catch (IOException e) {
@@ -278,10 +278,10 @@ final class NodeConnection extends Connection {
 
     @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the replacement of Protocol.read.
     private void dispatchNext(Consumer<Object> onReply, Consumer<List<?>> onPush) {
-        boolean isPush = replies.peek(Protocol.GREATER_THAN_BYTE);
+        boolean isPush = replyStream.peek(Protocol.GREATER_THAN_BYTE);
         Object reply;
         try {
-            reply = Protocol.read(replies);
+            reply = Protocol.read(replyStream);
         } catch (JedisDataException error) {
             reply = error;
         }
@@ -293,7 +293,7 @@ final class NodeConnection extends Connection {
     }
 
     /** Whether bytes have arrived that the reader thread has not dispatched yet. Any thread may call this. */
-    boolean hasUnread() {
+    boolean hasUnreadBytes() {
         try {
             return tcpSocket.getInputStream().available() > 0 || isDispatching;
         } catch (IOException _) {
@@ -354,8 +354,8 @@ final class NodeConnection extends Connection {
     }
 
     /** Reads the replies to the given number of pipelined commands, and throws the first error among them. */
-    void expect(int answers) {
-        for (Object reply : getMany(answers)) {
+    void awaitSuccessfulReplies(int replyCount) {
+        for (Object reply : getMany(replyCount)) {
             if (reply instanceof RuntimeException refused) {
                 throw refused;
             }
@@ -378,19 +378,19 @@ final class NodeConnection extends Connection {
      * @param authority the CA certificates, in PEM format
      * @throws IllegalStateException if that contains no certificate. The message says how to fix it
      */
-    private static SslOptions trusting(byte[] authority) {
+    private static SslOptions sslOptionsTrusting(byte[] authority) {
         char[] password = "in memory only".toCharArray();
         byte[] store = trustStore(authority, password);
         return SslOptions.builder()
                 .sslVerifyMode(SslVerifyMode.FULL)
-                .trustStoreType(TRUST_STORE)
+                .trustStoreType(TRUST_STORE_TYPE)
                 .truststore(() -> new ByteArrayInputStream(store), password)
                 .build();
     }
 
     private static byte[] trustStore(byte[] authority, char[] password) {
         try {
-            KeyStore store = KeyStore.getInstance(TRUST_STORE);
+            KeyStore store = KeyStore.getInstance(TRUST_STORE_TYPE);
             store.load(null, null);
             int index = 0;
             for (Certificate certificate :

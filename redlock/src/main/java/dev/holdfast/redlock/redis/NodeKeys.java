@@ -2,12 +2,12 @@ package dev.holdfast.redlock.redis;
 
 /**
  * The names of the Redis keys of one node set, which are the same on each of its nodes. The script {@code external.lua}
- * derives a few more from {@link #marker}.
+ * derives a few more from {@link #admissionMarkerKey}.
  */
 final class NodeKeys {
 
-    /** A regular expression that matches the result of {@link #all}. Its first group is the set's uid. */
-    static final String ALL_REGEX = "holdfast:\\{([^{} ]+)}:\\*";
+    /** A regular expression that matches the result of {@link #allKeysGlob}. Its first group is the set's uid. */
+    static final String KEY_GLOB_REGEX = "holdfast:\\{([^{} ]+)}:\\*";
 
     private final String prefix;
 
@@ -16,26 +16,26 @@ final class NodeKeys {
     }
 
     /** The Redis glob pattern that matches all keys and channels of the set. */
-    String all() {
+    String allKeysGlob() {
         return prefix + '*';
     }
 
     /** The key of the admission marker, which states that the server may vote, and under which node index. */
-    String marker() {
+    String admissionMarkerKey() {
         return prefix + "node";
     }
 
     /** The key of the greatest fencing token that the node has stored for any lock. */
-    String max() {
+    String maxTokenKey() {
         return prefix + "max";
     }
 
     /** The key of the nonce that identifies a data loss while the node is in quarantine. */
-    String watch() {
+    String quarantineNonceKey() {
         return prefix + "watch";
     }
 
-    static String slot(String lock, int slot) {
+    static String slotName(String lock, int slot) {
         return slot == 0 ? lock : lock + '#' + slot;
     }
 
@@ -43,27 +43,27 @@ final class NodeKeys {
      * The key of the entry of a lock's slot. The Pub/Sub channel for its changes has the same name, and scripts derive
      * the {@code vanished:} key from it.
      */
-    String entry(String slot) {
+    String entryKey(String slot) {
         return prefix + "lock:" + slot;
     }
 
     /** The key of the wait queue of a lock's slot. Rosters use the same kind of key. */
-    String waiters(String slot) {
+    String waitQueueKey(String slot) {
         return prefix + "wait:" + slot;
     }
 
     /** The key that lists the clusters that are pausing a lock. */
-    String pausing(String lock) {
+    String pausingClustersKey(String lock) {
         return prefix + "pausing:" + lock;
     }
 
     /** The key of a cluster's {@link ClusterReport}. */
-    String report(String cluster) {
+    String clusterReportKey(String cluster) {
         return prefix + "cluster:" + cluster;
     }
 
     /** The key that names the cluster that may currently restart a node. See {@link RestartTurn}. */
-    String restarting() {
+    String restartLeaseKey() {
         return prefix + "restarting";
     }
 
@@ -71,17 +71,17 @@ final class NodeKeys {
      * The key that marks the set as over its memory quota, which denies it the memory reserve of a full node. See
      * {@link NodeLoad}.
      */
-    String overQuota() {
+    String overQuotaKey() {
         return prefix + "over-quota";
     }
 
     /** The key that records the last copy of kept keys to the node. See {@link KeptKeys}. */
-    String copied() {
+    String lastCopyKey() {
         return prefix + "copied";
     }
 
     /** The key of the version number that {@link SharedNodes#raiseVersion} stores. */
-    String version() {
+    String versionKey() {
         return prefix + "version";
     }
 }

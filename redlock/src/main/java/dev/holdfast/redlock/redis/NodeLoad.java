@@ -22,28 +22,28 @@ import redis.clients.jedis.Protocol.Command;
  * @hidden
  */
 public final class NodeLoad implements AutoCloseable {
-    private static final byte[] USAGE = Scripts.resource("usage.lua");
-    private static final String MARK = "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";
+    private static final byte[] MEMORY_USAGE_SCRIPT = Scripts.readScript("usage.lua");
+    private static final String MARK_OVER_QUOTA_SCRIPT = "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";
 
     /** The TTL of the key that marks a set as over its quota. It outlasts a failover of the operator. */
-    private static final Duration MARK_LASTS = Duration.ofMinutes(1);
+    private static final Duration OVER_QUOTA_MARK_TTL = Duration.ofMinutes(1);
 
     /**
      * The fraction of {@code maxmemory} from which the usage of each set is measured. A set is marked long before the
      * node is full, because it could otherwise use the reserve until the next check.
      */
-    private static final double SUSPICIOUS = 0.5;
+    private static final double QUOTA_CHECK_MEMORY_FRACTION = 0.5;
 
-    private static final double QUOTA = 0.2;
-    private static final double FULL = 0.98;
+    private static final double SET_QUOTA_MEMORY_FRACTION = 0.2;
+    private static final double FULL_MEMORY_FRACTION = 0.98;
 
     /**
      * The fraction of {@code maxmemory} at which the memory reserve counts as used up. It is slightly below the limit
      * in {@code functions.lua}.
      */
-    private static final double EXHAUSTED = 1.09;
+    private static final double RESERVE_EXHAUSTED_MEMORY_FRACTION = 1.09;
 
-    private static final int MOST_SAMPLED = 20_000;
+    private static final int MAX_SAMPLED_KEYS = 20_000;
 
     private final Map<Integer, NodeConnection> connections = new ConcurrentHashMap<>();
 
@@ -80,7 +80,7 @@ public final class NodeLoad implements AutoCloseable {
     public List<Load> check(NodeSet nodes, Optional<NodeResolver> resolver) {
         return NodeCalls.<Optional<Load>>fanOut(
                         nodes,
-                        NodeCalls.TIMEOUT,
+                        NodeCalls.CALL_TIMEOUT,
                         node -> Optional.of(check(nodes, resolver, node)),
                         (_, _) -> Optional.empty())
                 .stream()
@@ -103,43 +103,43 @@ public final class NodeLoad implements AutoCloseable {
     }
 
     private static Load check(NodeConnection connection) {
-        Map<String, String> info = Handshake.parse(connection.info());
+        Map<String, String> info = Handshake.parseInfo(connection.info());
         ToLongFunction<String> number = name -> Long.parseLong(info.getOrDefault(name, "0"));
         long limit = number.applyAsLong("maxmemory");
         double used = limit == 0 ? 0 : (double) number.applyAsLong("used_memory") / limit;
-        Set<String> overQuota = used < SUSPICIOUS ? Set.of() : largerThan(QUOTA * limit, connection);
+        Set<String> overQuota = used < QUOTA_CHECK_MEMORY_FRACTION ? Set.of() : findSetsLargerThan(SET_QUOTA_MEMORY_FRACTION * limit, connection);
         overQuota.forEach(uid -> connection.call(
-                command(Command.EVAL, MARK, "1", new NodeKeys(uid).overQuota(), Long.toString(MARK_LASTS.toMillis()))));
+                command(Command.EVAL, MARK_OVER_QUOTA_SCRIPT, "1", new NodeKeys(uid).overQuotaKey(), Long.toString(OVER_QUOTA_MARK_TTL.toMillis()))));
         NodeClients clients = new NodeClients(
                 connection,
                 number.applyAsLong("connected_clients"),
                 number.applyAsLong("maxclients"),
                 number.applyAsLong("total_connections_received"));
         return new Load(
-                used >= FULL,
-                used >= EXHAUSTED,
+                used >= FULL_MEMORY_FRACTION,
+                used >= RESERVE_EXHAUSTED_MEMORY_FRACTION,
                 overQuota,
-                clients.areScarce(),
-                clients.areScarce() ? clients.closeSurplus() : Optional.empty());
+                clients.isNearConnectionLimit(),
+                clients.isNearConnectionLimit() ? clients.closeSurplusConnections() : Optional.empty());
     }
 
     /**
      * Estimates from a sample of keys which sets use at least the given memory, and returns their uids. SCAN returns
      * keys in hash order, so its first results are an unbiased sample.
      */
-    private static Set<String> largerThan(double bytes, NodeConnection connection) {
+    private static Set<String> findSetsLargerThan(double bytes, NodeConnection connection) {
         Map<String, Long> usage = new HashMap<>();
         long sampled = 0;
         String cursor = "0";
         do {
             List<?> step = (List<?>) connection.call(
-                    new CommandArguments(Command.EVAL).add(USAGE).add(0).add(cursor));
-            cursor = Replies.text(step, 0);
+                    new CommandArguments(Command.EVAL).add(MEMORY_USAGE_SCRIPT).add(0).add(cursor));
+            cursor = Replies.stringAt(step, 0);
             sampled += (Long) step.get(1);
             for (int i = 2; i < step.size(); i += 2) {
-                usage.merge(Replies.text(step, i), (Long) step.get(i + 1), Long::sum);
+                usage.merge(Replies.stringAt(step, i), (Long) step.get(i + 1), Long::sum);
             }
-        } while (!cursor.equals("0") && sampled < MOST_SAMPLED);
+        } while (!cursor.equals("0") && sampled < MAX_SAMPLED_KEYS);
         double share = sampled / Math.max(1.0, (Long) connection.call(command(Command.DBSIZE)));
         usage.values().removeIf(sum -> sum < bytes * share);
         return Set.copyOf(usage.keySet());

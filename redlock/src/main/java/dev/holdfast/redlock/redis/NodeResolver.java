@@ -26,23 +26,23 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NodeResolver {
 
-    private static final Duration TIMEOUT = Duration.ofMillis(250);
+    private static final Duration DNS_TIMEOUT = Duration.ofMillis(250);
 
     /**
      * The maximum number of names whose last failure is remembered. It limits the memory of an operator, whose node
      * sets come and go.
      */
-    private static final int MOST_FAILURES = 4096;
+    private static final int MAX_REMEMBERED_FAILURES = 4096;
 
     private final Function<String, Optional<InetAddress>> knownAddress;
-    private final boolean areAllServices;
+    private final boolean areAllNodesServices;
     private final ClusterDomain domain;
     private final Dns dns;
     private final Duration timeout;
 
     // Both maps are keyed by host name.
-    private final Map<String, Lookup> running = new HashMap<>();
-    private final LinkedHashMap<String, Failure> failures = new LinkedHashMap<>();
+    private final Map<String, Lookup> lookupsInFlight = new HashMap<>();
+    private final LinkedHashMap<String, LookupFailure> lastFailures = new LinkedHashMap<>();
 
     interface Dns {
         InetAddress[] lookUp(String name) throws UnknownHostException;
@@ -61,21 +61,21 @@ public final class NodeResolver {
         /** The resolved addresses: empty if there is no such name, and null if DNS has not responded. */
         final CompletableFuture<@Nullable List<InetAddress>> response = new CompletableFuture<>();
 
-        final CompletableFuture<?> dueOrDone;
-        volatile boolean holdsUpACaller;
+        final CompletableFuture<?> doneOrTimedOut;
+        volatile boolean isBlockingCaller;
 
         Lookup(Duration timeout) {
-            dueOrDone = response.copy().completeOnTimeout(null, timeout.toNanos(), TimeUnit.NANOSECONDS);
+            doneOrTimedOut = response.copy().completeOnTimeout(null, timeout.toNanos(), TimeUnit.NANOSECONDS);
         }
     }
 
     /**
      * The last failed lookup of a name.
      *
-     * @param denied the known address that must not be used, because DNS's last response was "no such name" while that
+     * @param revokedAddress the known address that must not be used, because DNS's last response was "no such name" while that
      *     was the known address
      */
-    private record Failure(boolean hadNoResponse, Optional<InetAddress> denied) {}
+    private record LookupFailure(boolean hadNoResponse, Optional<InetAddress> revokedAddress) {}
 
     /**
      * Creates a resolver. It performs no lookup yet.
@@ -85,7 +85,7 @@ public final class NodeResolver {
      *     new connection, and it may block briefly
      */
     public NodeResolver(Function<String, Optional<InetAddress>> knownAddress) {
-        this(knownAddress, InetAddress::getAllByName, TIMEOUT);
+        this(knownAddress, InetAddress::getAllByName, DNS_TIMEOUT);
     }
 
     NodeResolver(Function<String, Optional<InetAddress>> knownAddress, Dns dns, Duration timeout) {
@@ -100,17 +100,17 @@ public final class NodeResolver {
      * @hidden
      */
     public static NodeResolver ofServices(Function<String, Optional<InetAddress>> knownAddress) {
-        return new NodeResolver(knownAddress, true, ClusterDomain.ofThisPod(), InetAddress::getAllByName, TIMEOUT);
+        return new NodeResolver(knownAddress, true, ClusterDomain.ofThisPod(), InetAddress::getAllByName, DNS_TIMEOUT);
     }
 
     NodeResolver(
             Function<String, Optional<InetAddress>> knownAddress,
-            boolean areAllServices,
+            boolean areAllNodesServices,
             ClusterDomain domain,
             Dns dns,
             Duration timeout) {
         this.knownAddress = knownAddress;
-        this.areAllServices = areAllServices;
+        this.areAllNodesServices = areAllNodesServices;
         this.domain = domain;
         this.dns = dns;
         this.timeout = timeout;
@@ -122,13 +122,13 @@ public final class NodeResolver {
      */
     List<InetAddress> resolve(NodeSet.Endpoint node, String name) throws UnknownHostException {
         String nameOfAddress = node.fallbackHost().orElse(node.host());
-        Lookup lookup = lookUp(node, name);
-        lookup.dueOrDone.join();
+        Lookup lookup = startOrJoinLookup(node, name);
+        lookup.doneOrTimedOut.join();
         List<InetAddress> addresses = lookup.response.getNow(null);
         if (addresses == null) {
-            Optional<InetAddress> known = knownAddress.apply(node.host()).filter(it -> !isDenied(nameOfAddress, it));
+            Optional<InetAddress> known = knownAddress.apply(node.host()).filter(it -> !isAddressRevoked(nameOfAddress, it));
             if (known.isEmpty()) {
-                lookup.holdsUpACaller = true;
+                lookup.isBlockingCaller = true;
                 addresses = lookup.response.join();
             } else if (name.equals(nameOfAddress)) {
                 addresses = List.of(known.get());
@@ -141,50 +141,50 @@ public final class NodeResolver {
     }
 
     /** Whether an attempt to connect to this node is blocked on an overdue DNS response. */
-    synchronized boolean isWaiting(NodeSet.Endpoint node) {
-        Lookup ofHost = running.get(node.host());
-        Lookup ofFallback = node.fallbackHost().map(running::get).orElse(null);
-        return (ofHost != null && ofHost.holdsUpACaller) || (ofFallback != null && ofFallback.holdsUpACaller);
+    synchronized boolean isBlockedOnDns(NodeSet.Endpoint node) {
+        Lookup ofHost = lookupsInFlight.get(node.host());
+        Lookup ofFallback = node.fallbackHost().map(lookupsInFlight::get).orElse(null);
+        return (ofHost != null && ofHost.isBlockingCaller) || (ofFallback != null && ofFallback.isBlockingCaller);
     }
 
-    private synchronized boolean isDenied(String name, InetAddress address) {
-        Failure last = failures.get(name);
-        return last != null && last.denied.equals(Optional.of(address));
+    private synchronized boolean isAddressRevoked(String name, InetAddress address) {
+        LookupFailure last = lastFailures.get(name);
+        return last != null && last.revokedAddress.equals(Optional.of(address));
     }
 
     /**
      * Starts a lookup of the name, or joins the one in flight. Lookups are shared because they cannot be interrupted
      * and can take a minute.
      */
-    private synchronized Lookup lookUp(NodeSet.Endpoint node, String name) {
-        return running.computeIfAbsent(name, _ -> {
+    private synchronized Lookup startOrJoinLookup(NodeSet.Endpoint node, String name) {
+        return lookupsInFlight.computeIfAbsent(name, _ -> {
             Lookup lookup = new Lookup(timeout);
-            Thread.ofPlatform().daemon().name("holdfast-dns").start(() -> run(lookup, node, name));
+            Thread.ofPlatform().daemon().name("holdfast-dns").start(() -> runLookup(lookup, node, name));
             return lookup;
         });
     }
 
-    private void run(Lookup lookup, NodeSet.Endpoint node, String name) {
+    private void runLookup(Lookup lookup, NodeSet.Endpoint node, String name) {
         List<InetAddress> response = null;
         try {
             // Qualify only the names of Services. The name of an external node is used as its user wrote it.
-            boolean isService = areAllServices
+            boolean isService = areAllNodesServices
                     || node.fallbackHost().isPresent()
                     || knownAddress.apply(node.host()).isPresent();
-            response = ask(name, isService ? domain.qualify(name) : name);
+            response = queryDns(name, isService ? domain.qualify(name) : name);
             boolean isDenied = response != null
                     && response.isEmpty()
                     && name.equals(node.fallbackHost().orElse(node.host()));
-            remember(name, response == null, isDenied ? knownAddress.apply(node.host()) : Optional.empty());
+            recordLookupResult(name, response == null, isDenied ? knownAddress.apply(node.host()) : Optional.empty());
         } finally {
             synchronized (this) {
-                running.remove(name);
+                lookupsInFlight.remove(name);
             }
             lookup.response.complete(response);
         }
     }
 
-    private @Nullable List<InetAddress> ask(String name, String query) {
+    private @Nullable List<InetAddress> queryDns(String name, String query) {
         try {
             return List.of(dns.lookUp(query));
         } catch (UnknownHostException e) {
@@ -198,22 +198,22 @@ public final class NodeResolver {
      * cache repeats the last result.
      */
     private synchronized boolean hadNoResponse(String name, String query, String message) {
-        Failure last = failures.get(name);
+        LookupFailure last = lastFailures.get(name);
         boolean isFromJavasCache = message.equals(query);
         return isFromJavasCache
                 ? last != null && last.hadNoResponse
                 : message.endsWith("Temporary failure in name resolution") || message.endsWith("Try again");
     }
 
-    private synchronized void remember(String name, boolean hadNoResponse, Optional<InetAddress> denied) {
-        Failure last = failures.remove(name);
+    private synchronized void recordLookupResult(String name, boolean hadNoResponse, Optional<InetAddress> revokedAddress) {
+        LookupFailure last = lastFailures.remove(name);
         if (hadNoResponse) {
-            failures.put(name, new Failure(true, last == null ? Optional.empty() : last.denied));
-        } else if (denied.isPresent()) {
-            failures.put(name, new Failure(false, denied));
+            lastFailures.put(name, new LookupFailure(true, last == null ? Optional.empty() : last.revokedAddress));
+        } else if (revokedAddress.isPresent()) {
+            lastFailures.put(name, new LookupFailure(false, revokedAddress));
         }
-        if (failures.size() > MOST_FAILURES) {
-            failures.pollFirstEntry();
+        if (lastFailures.size() > MAX_REMEMBERED_FAILURES) {
+            lastFailures.pollFirstEntry();
         }
     }
 }

@@ -43,28 +43,28 @@ public record NodeSet(
         boolean external,
         List<String> clusters) {
 
-    private static final Duration MAX_LEASE = Duration.ofMinutes(1);
-    private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
+    private static final Duration DEFAULT_MAX_LEASE = Duration.ofMinutes(1);
+    private static final Pattern UID_PATTERN = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
-    private static final String IPV6 = "(\\p{XDigit}*:){2,8}[\\p{XDigit}.]*(%[\\w.-]+)?";
+    private static final String IPV6_REGEX = "(\\p{XDigit}*:){2,8}[\\p{XDigit}.]*(%[\\w.-]+)?";
 
     /**
      * Matches a host name or an IP address. It accepts any name that a resolver could know, such as {@code redis_1}.
      */
-    private static final Pattern HOST =
-            Pattern.compile("[^\\s\\p{Cntrl}:/\\\\@?#,;=%\"'\\[\\]]+|" + IPV6 + "|\\[" + IPV6 + "]");
+    private static final Pattern HOST_PATTERN =
+            Pattern.compile("[^\\s\\p{Cntrl}:/\\\\@?#,;=%\"'\\[\\]]+|" + IPV6_REGEX + "|\\[" + IPV6_REGEX + "]");
 
     /** Matches text that is safe to quote in an error message, because it cannot be a URL or contain a password. */
-    private static final Pattern HARMLESS = Pattern.compile("[\\w .-]*|[\\w.-]+:\\d{0,5}");
+    private static final Pattern SAFE_TO_QUOTE_PATTERN = Pattern.compile("[\\w .-]*|[\\w.-]+:\\d{0,5}");
 
-    private static final String USE_HOST_AND_PORT = ": use host:port, without a scheme, a user, a password or a path";
+    private static final String ADDRESS_FORMAT_HINT = ": use host:port, without a scheme, a user, a password or a path";
 
     public NodeSet {
         nodes = List.copyOf(nodes);
         clusters = List.copyOf(clusters);
-        if (!UID.matcher(uid).matches()) {
+        if (!UID_PATTERN.matcher(uid).matches()) {
             throw new IllegalArgumentException(
-                    "node set uid" + quoted(uid) + ": use letters, digits, '.', '_' and '-'");
+                    "node set uid" + quoteIfSafe(uid) + ": use letters, digits, '.', '_' and '-'");
         }
         if (external && functions) {
             throw new IllegalArgumentException("external Redis nodes run scripts, not functions");
@@ -128,18 +128,18 @@ public record NodeSet(
         // Validate the hosts here. Endpoint.parse accepts a malformed host, because running pods must survive one bad
         // address in their set.
         for (int node = 0; node < nodes.size(); node++) {
-            if (!HOST.matcher(nodes.get(node).host()).matches()) {
+            if (!HOST_PATTERN.matcher(nodes.get(node).host()).matches()) {
                 throw new IllegalArgumentException(
-                        "node address " + (node + 1) + " of " + nodes.size() + USE_HOST_AND_PORT
+                        "node address " + (node + 1) + " of " + nodes.size() + ADDRESS_FORMAT_HINT
                                 + "; for a password or TLS, pass a NodeSet.Security to the constructor of NodeSet");
             }
         }
-        return new NodeSet(name, name, nodes, MAX_LEASE, false, Security.none());
+        return new NodeSet(name, name, nodes, DEFAULT_MAX_LEASE, false, Security.none());
     }
 
     /** Quotes invalid input for an error message. Returns an empty string if the input might contain a password. */
-    private static String quoted(String text) {
-        return HARMLESS.matcher(text).matches() ? " \"" + text + "\"" : "";
+    private static String quoteIfSafe(String text) {
+        return SAFE_TO_QUOTE_PATTERN.matcher(text).matches() ? " \"" + text + "\"" : "";
     }
 
     /**
@@ -196,7 +196,7 @@ public record NodeSet(
                 .toList();
     }
 
-    String id(int node) {
+    String nodeId(int node) {
         return uid + "/" + node;
     }
 
@@ -238,7 +238,7 @@ public record NodeSet(
             } catch (NumberFormatException _) {
                 // Reported below.
             }
-            throw new IllegalArgumentException("node address" + quoted(text) + USE_HOST_AND_PORT);
+            throw new IllegalArgumentException("node address" + quoteIfSafe(text) + ADDRESS_FORMAT_HINT);
         }
 
         @Override

@@ -26,11 +26,11 @@ public final class NodeSetAdmin {
 
     /**
      * The number of probes, each on a new connection, that an inspection sends to an external node. It stops early
-     * after {@link #PROBING}.
+     * after {@link #PROBE_TIME_BUDGET}.
      */
-    private static final int PROBES = 8;
+    private static final int MAX_PROBES = 8;
 
-    private static final Duration PROBING = Duration.ofMillis(1500);
+    private static final Duration PROBE_TIME_BUDGET = Duration.ofMillis(1500);
 
     private NodeSetAdmin() {}
 
@@ -63,12 +63,12 @@ public final class NodeSetAdmin {
                 Handshake handshake = new Handshake(set, node);
                 NodeConnection connection = handshake.open(resolver);
                 connections.add(connection);
-                requests.add(admitRequest(set, handshake.status(connection), floor));
+                requests.add(admitRequest(set, handshake.checkAndReadStatus(connection), floor));
             }
             for (node = 0; node < nodes; node++) {
-                List<?> answer = new Handshake(set, node).ask(connections.get(node), requests.get(node));
-                if (!Replies.text(answer, 0).equals("1")) {
-                    throw new IllegalStateException(Replies.text(answer, 1));
+                List<?> answer = new Handshake(set, node).sendNodeRequest(connections.get(node), requests.get(node));
+                if (!Replies.stringAt(answer, 0).equals("1")) {
+                    throw new IllegalStateException(Replies.stringAt(answer, 1));
                 }
             }
         } catch (RuntimeException e) {
@@ -81,13 +81,13 @@ public final class NodeSetAdmin {
     }
 
     static Request.Admit admitRequest(NodeSet set, List<?> status, long floor) {
-        if (!Replies.text(status, 0).equals("FORGOTTEN")
-                || !Replies.text(status, 3).isEmpty()) {
+        if (!Replies.stringAt(status, 0).equals("FORGOTTEN")
+                || !Replies.stringAt(status, 3).isEmpty()) {
             throw new IllegalStateException(
                     "the server has been a Redis node of a set before, so this set is not fresh");
         }
         long longest = set.maxLease().toMillis();
-        return new Request.Admit(Replies.text(status, 1), Replies.text(status, 2), floor, longest, set.durable());
+        return new Request.Admit(Replies.stringAt(status, 1), Replies.stringAt(status, 2), floor, longest, set.durable());
     }
 
     /**
@@ -97,11 +97,11 @@ public final class NodeSetAdmin {
      * @throws UnusableNodeException if a server is unreachable, or does not support functions
      */
     public static void loadFunctions(NodeSet set) throws UnusableNodeException {
-        List<String> faults = NodeCalls.onEach(
+        List<String> faults = NodeCalls.callEachNode(
                 set,
                 Optional.empty(),
                 (_, connection) -> {
-                    Functions.load(connection, List.of(Functions.CURRENT));
+                    Functions.loadMissingLibraries(connection, List.of(Functions.CURRENT_LIBRARY));
                     return "";
                 },
                 (node, reason) -> "Redis node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);
@@ -117,7 +117,7 @@ public final class NodeSetAdmin {
      * is unresponsive.
      */
     public static List<NodeStatus> inspect(NodeSet set) {
-        return inspect(set, Optional.empty()).stream().map(Finding::status).toList();
+        return inspect(set, Optional.empty()).stream().map(NodeInspection::status).toList();
     }
 
     /**
@@ -126,7 +126,7 @@ public final class NodeSetAdmin {
      *
      * @hidden
      */
-    public static List<Finding> inspect(NodeSet set, Optional<NodeResolver> resolver) {
+    public static List<NodeInspection> inspect(NodeSet set, Optional<NodeResolver> resolver) {
         if (set.external()) {
             return inspectExternal(set, resolver);
         }
@@ -134,45 +134,45 @@ public final class NodeSetAdmin {
                 set,
                 INSPECTION_TIMEOUT,
                 node -> inspect(set, resolver, node),
-                (node, reason) -> finding(set, node, State.UNREACHABLE, new Failure(reason)));
+                (node, reason) -> toInspection(set, node, State.UNREACHABLE, new Failure(reason)));
     }
 
-    private static List<Finding> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
-        List<Probe> probes = NodeCalls.fanOut(
+    private static List<NodeInspection> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
+        List<ProbeResult> probes = NodeCalls.fanOut(
                 set,
                 INSPECTION_TIMEOUT,
                 node -> probe(set, resolver, node),
-                (_, reason) -> new Probe(Sight.without(new Reply.Unreachable(reason)), Optional.empty()));
-        Sights sights = new Sights(probes.stream().map(Probe::sight).toList());
+                (_, reason) -> new ProbeResult(Sight.without(new Reply.Unreachable(reason)), Optional.empty()));
+        Sights sights = new Sights(probes.stream().map(ProbeResult::sight).toList());
         return IntStream.range(0, probes.size())
                 .mapToObj(node -> {
-                    Probe probe = probes.get(node);
+                    ProbeResult probeResult = probes.get(node);
                     String objection = sights.objection(node);
-                    State state = probe.sight.status() instanceof Reply.Unreachable
+                    State state = probeResult.sight.status() instanceof Reply.Unreachable
                             ? State.UNREACHABLE
                             : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
-                    return finding(set, node, state, new Failure(objection, probe.cause.or(() -> sights.failureCause(node))));
+                    return toInspection(set, node, state, new Failure(objection, probeResult.cause.or(() -> sights.failureCause(node))));
                 })
                 .toList();
     }
 
-    private record Probe(Sight sight, Optional<FailureCause> cause) {}
+    private record ProbeResult(Sight sight, Optional<FailureCause> cause) {}
 
     /** Probes an external node over several connections, because each connection may reach a different server. */
-    private static Probe probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
+    private static ProbeResult probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
         List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
         Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
         SystemEnvironment environment = new SystemEnvironment();
         Tick began = environment.now();
-        try (Lookout lookout = new Lookout(set, resolver, node, environment)) {
-            Probe first = new Probe(lookout.look(look), lookout.failureCause());
-            for (int i = 1; i < PROBES && !first.sight.run().isEmpty(); i++) {
-                if (environment.now().mostSince(began) > PROBING.toNanos()) {
+        try (ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(set, resolver, node, environment)) {
+            ProbeResult first = new ProbeResult(externalNodeProbe.probe(look), externalNodeProbe.failureCause());
+            for (int i = 1; i < MAX_PROBES && !first.sight.run().isEmpty(); i++) {
+                if (environment.now().mostSince(began) > PROBE_TIME_BUDGET.toNanos()) {
                     break;
                 }
-                String run = lookout.look(look).run();
+                String run = externalNodeProbe.probe(look).run();
                 if (!run.isEmpty() && !run.equals(first.sight.run())) {
-                    return new Probe(
+                    return new ProbeResult(
                             Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)),
                             Optional.of(FailureCause.SEVERAL_SERVERS));
                 }
@@ -181,23 +181,23 @@ public final class NodeSetAdmin {
         }
     }
 
-    private static Finding inspect(NodeSet set, Optional<NodeResolver> resolver, int node) {
+    private static NodeInspection inspect(NodeSet set, Optional<NodeResolver> resolver, int node) {
         Handshake handshake = new Handshake(set, node);
         try {
-            return NodeCalls.on(
+            return NodeCalls.callNode(
                             set,
                             resolver,
                             node,
                             (_, connection) -> handshake.perform(connection).isPresent())
-                    ? finding(set, node, State.VOTING, new Failure(handshake.isFull() ? Failures.FULL : ""))
-                    : finding(set, node, State.QUARANTINED, new Failure(handshake.objection()));
+                    ? toInspection(set, node, State.VOTING, new Failure(handshake.isOutOfMemory() ? Failures.OUT_OF_MEMORY_MESSAGE : ""))
+                    : toInspection(set, node, State.QUARANTINED, new Failure(handshake.noVoteReason()));
         } catch (RuntimeException e) {
-            return finding(set, node, State.UNREACHABLE, Failures.of(e));
+            return toInspection(set, node, State.UNREACHABLE, Failures.of(e));
         }
     }
 
-    private static Finding finding(NodeSet set, int node, State state, Failure why) {
-        return new Finding(new NodeStatus(set.nodes().get(node).toString(), state, why.reason(), 0), why.cause());
+    private static NodeInspection toInspection(NodeSet set, int node, State state, Failure why) {
+        return new NodeInspection(new NodeStatus(set.nodes().get(node).toString(), state, why.reason(), 0), why.cause());
     }
 
     /**
@@ -205,7 +205,7 @@ public final class NodeSetAdmin {
      *
      * @hidden
      */
-    public record Finding(NodeStatus status, Optional<FailureCause> cause) {}
+    public record NodeInspection(NodeStatus status, Optional<FailureCause> cause) {}
 
     /** Thrown when a server cannot be used as a Redis node of the set. The message names the server and the reason. */
     public static final class UnusableNodeException extends Exception {

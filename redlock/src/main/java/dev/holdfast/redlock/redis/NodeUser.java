@@ -34,10 +34,10 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         /** The user may use locks by sending Lua scripts. */
         SCRIPTS(" +eval +evalsha +script|load");
 
-        private final String calls;
+        private final String scriptAclRules;
 
-        Rights(String calls) {
-            this.calls = calls;
+        Rights(String scriptAclRules) {
+            this.scriptAclRules = scriptAclRules;
         }
     }
 
@@ -45,26 +45,26 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
      * The ACL rules for the plain commands that a lock user needs. Functions and scripts run with the caller's
      * permissions, so this includes the commands that they call.
      */
-    private static final String COMMANDS = " +info +client|setname +get +mget +set +del +pexpire +time"
+    private static final String COMMAND_ACL_RULES = " +info +client|setname +get +mget +set +del +pexpire +time"
             + " +publish +subscribe +unsubscribe +zadd +zrem +zrange +zremrangebyscore";
 
     /**
      * The ACL line that disables the login of the user {@code default}, but keeps its permissions. Redis replays the
      * append-only file as this user, and drops the commands that the user may not run.
      */
-    private static final String DEFAULT_OFF = "user default off resetpass ~* &* +@all";
+    private static final String DISABLE_DEFAULT_USER_LINE = "user default off resetpass ~* &* +@all";
 
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9:._-]+");
-    private static final Pattern HASH = Pattern.compile("[0-9a-f]{64}");
-    private static final Pattern PASSWORD = Pattern.compile(" #([0-9a-f]{64})");
-    private static final Pattern KEYS = Pattern.compile(" ~" + NodeKeys.ALL_REGEX);
+    private static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9:._-]+");
+    private static final Pattern SHA256_HEX_PATTERN = Pattern.compile("[0-9a-f]{64}");
+    private static final Pattern PASSWORD_RULE_PATTERN = Pattern.compile(" #([0-9a-f]{64})");
+    private static final Pattern KEY_RULE_PATTERN = Pattern.compile(" ~" + NodeKeys.KEY_GLOB_REGEX);
 
     public NodeUser {
         passwordHashes = List.copyOf(passwordHashes);
-        if (!NAME.matcher(name).matches() || name.equals("default")) {
+        if (!NAME_PATTERN.matcher(name).matches() || name.equals("default")) {
             throw new IllegalArgumentException("\"" + name + "\" cannot be the name of a user");
         }
-        if (!passwordHashes.stream().allMatch(hash -> HASH.matcher(hash).matches())) {
+        if (!passwordHashes.stream().allMatch(hash -> SHA256_HEX_PATTERN.matcher(hash).matches())) {
             throw new IllegalArgumentException("the passwords of user " + name + " must be SHA-256 hashes");
         }
         if (uid.isEmpty() != (rights == Rights.EVERYTHING) || !uid.matches("[A-Za-z0-9._-]*")) {
@@ -84,7 +84,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     /** Returns the contents of an {@code aclfile} with these users. No other user can log in. */
     public static String file(Collection<NodeUser> users) {
         return Stream.concat(
-                        Stream.of(DEFAULT_OFF), users.stream().map(user -> "user " + user.name + " " + user.rules()))
+                        Stream.of(DISABLE_DEFAULT_USER_LINE), users.stream().map(user -> "user " + user.name + " " + user.aclRules()))
                 .collect(Collectors.joining("\n", "", "\n"));
     }
 
@@ -95,34 +95,34 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
      */
     public static List<NodeUser> parse(String file) {
         return file.lines()
-                .filter(line -> !line.isBlank() && !line.equals(DEFAULT_OFF))
+                .filter(line -> !line.isBlank() && !line.equals(DISABLE_DEFAULT_USER_LINE))
                 .map(NodeUser::parseLine)
                 .toList();
     }
 
     private static NodeUser parseLine(String line) {
         String[] words = line.split(" ", 3);
-        Matcher keys = KEYS.matcher(line);
+        Matcher keys = KEY_RULE_PATTERN.matcher(line);
         if (words.length < 3 || !words[0].equals("user")) {
             throw new IllegalArgumentException("not a user of Redis nodes: " + words[0]);
         }
-        List<String> hashes = PASSWORD.matcher(line)
+        List<String> hashes = PASSWORD_RULE_PATTERN.matcher(line)
                 .results()
                 .map(password -> password.group(1))
                 .toList();
         if (!keys.find()) {
             return new NodeUser(words[1], Rights.EVERYTHING, "", hashes);
         }
-        Rights rights = line.contains(Rights.FUNCTIONS.calls) ? Rights.FUNCTIONS : Rights.SCRIPTS;
+        Rights rights = line.contains(Rights.FUNCTIONS.scriptAclRules) ? Rights.FUNCTIONS : Rights.SCRIPTS;
         return new NodeUser(words[1], rights, keys.group(1), hashes);
     }
 
     /** The rules for {@code ACL SETUSER}. They assume that the user is new or has been reset. */
-    String rules() {
+    String aclRules() {
         String passwords = passwordHashes.stream().map(hash -> " #" + hash).collect(Collectors.joining());
-        String keys = new NodeKeys(uid).all();
+        String keys = new NodeKeys(uid).allKeysGlob();
         return rights == Rights.EVERYTHING
                 ? "on" + passwords + " ~* &* +@all"
-                : "on" + passwords + " ~" + keys + " resetchannels &" + keys + " -@all" + rights.calls + COMMANDS;
+                : "on" + passwords + " ~" + keys + " resetchannels &" + keys + " -@all" + rights.scriptAclRules + COMMAND_ACL_RULES;
     }
 }

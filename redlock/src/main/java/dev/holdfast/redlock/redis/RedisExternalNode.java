@@ -16,26 +16,26 @@ import java.util.function.Consumer;
  */
 final class RedisExternalNode implements ExternalNode {
 
-    private final RedisLockNode locks;
-    private final Lookout lookout;
+    private final RedisLockNode lockNode;
+    private final ExternalNodeProbe externalNodeProbe;
 
     RedisExternalNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
-        this.locks = new RedisLockNode(set, resolver, node, environment);
-        this.lookout = new Lookout(set, resolver, node, environment);
+        this.lockNode = new RedisLockNode(set, resolver, node, environment);
+        this.externalNodeProbe = new ExternalNodeProbe(set, resolver, node, environment);
     }
 
     @Override
     public void look(Look look, Consumer<Sight> onSight) {
         Thread.ofVirtual().name("holdfast-look").start(() -> {
-            Sight sight = lookout.look(look);
+            Sight sight = externalNodeProbe.probe(look);
             if (!sight.run().isEmpty()) {
-                locks.follow(sight.run());
+                lockNode.reconnectIfServerChanged(sight.run());
             }
             if (sight.status() instanceof Reply.Admitted) {
                 // Also send a status request on the lock connection. It updates that connection's admission marker, and
                 // detects if the network has silently dropped the connection.
-                locks.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
-                locks.flush();
+                lockNode.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
+                lockNode.flush();
             } else {
                 onSight.accept(sight);
             }
@@ -44,48 +44,48 @@ final class RedisExternalNode implements ExternalNode {
 
     @Override
     public void change(Change change, Consumer<Boolean> changed) {
-        Thread.ofVirtual().name("holdfast-look").start(() -> changed.accept(lookout.change(change)));
+        Thread.ofVirtual().name("holdfast-look").start(() -> changed.accept(externalNodeProbe.changeMembership(change)));
     }
 
     @Override
     public void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
-        locks.vote(request, reply);
+        lockNode.vote(request, reply);
     }
 
     @Override
     public String address() {
-        return locks.address();
+        return lockNode.address();
     }
 
     @Override
     public void flush() {
-        locks.flush();
+        lockNode.flush();
     }
 
     @Override
     public boolean hasSentSince(Tick time) {
-        return locks.hasSentSince(time);
+        return lockNode.hasSentSince(time);
     }
 
     /** Returns the cause of the last probe's failure, because the status of an external node comes from probes. */
     @Override
     public Optional<FailureCause> failureCause() {
-        return lookout.failureCause();
+        return externalNodeProbe.failureCause();
     }
 
     @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-        return locks.subscribe(lock, missed, observer);
+        return lockNode.subscribe(lock, missed, observer);
     }
 
     @Override
     public void observe(Runnable changed) {
-        locks.observe(changed);
+        lockNode.observe(changed);
     }
 
     @Override
     public void close() {
-        locks.close();
-        lookout.close();
+        lockNode.close();
+        externalNodeProbe.close();
     }
 }

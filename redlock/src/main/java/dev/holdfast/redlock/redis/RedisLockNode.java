@@ -10,7 +10,7 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Serial;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.Failures.Failure;
-import dev.holdfast.redlock.redis.Handshake.Marker;
+import dev.holdfast.redlock.redis.Handshake.AdmissionMarker;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,59 +42,59 @@ final class RedisLockNode implements LockNode {
      * A queued request is sent immediately while fewer calls than this are in flight. It is more than one, because the
      * slowest node may still owe the reply to the previous request.
      */
-    private static final int FEW = 2;
+    private static final int MAX_PIPELINE_DEPTH = 2;
 
     /**
      * The maximum number of requests in one call, and of calls in flight. This many requests, of up to 1.2 KB each, fit
      * into the connection's send buffer, so a write does not block.
      */
-    private static final int MOST = 64;
+    private static final int MAX_BATCH_SIZE = 64;
 
     /**
      * The first reconnect backoff. It grows exponentially, and has jitter because many processes lose a node at the
      * same time.
      */
-    private static final long FIRST_PAUSE = 20_000_000;
+    private static final long MIN_RECONNECT_BACKOFF_NANOS = 20_000_000;
 
-    private static final long LONGEST_PAUSE = 1_000_000_000;
+    private static final long MAX_RECONNECT_BACKOFF_NANOS = 1_000_000_000;
 
     private final NodeSet set;
     private final Optional<NodeResolver> resolver;
-    private final int node;
+    private final int nodeIndex;
     private final Environment environment;
     private final Scripts scripts;
     private final Serial tasks;
     /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
-    private final Serial deliveries;
+    private final Serial callbackExecutor;
 
     /** The number of replies that the reader thread has dispatched, but that no task has handled yet. */
-    private final AtomicInteger unhandledAnswers = new AtomicInteger();
+    private final AtomicInteger unhandledReplyCount = new AtomicInteger();
 
     /**
      * The most recently opened connection, even during its handshake, so that {@link #close} can abort it from any
      * thread.
      */
-    private volatile @Nullable NodeConnection opened;
+    private volatile @Nullable NodeConnection lastOpenedConnection;
 
     private volatile boolean closed;
-    private volatile @Nullable Tick sentAt;
+    private volatile @Nullable Tick lastSentAt;
     private volatile Optional<FailureCause> failureCause = Optional.empty();
-    private volatile Runnable changed = () -> {};
+    private volatile Runnable connectionListener = () -> {};
 
     // The following fields are confined to the serial executor in the field "tasks".
-    private final ArrayDeque<Pending> renewals = new ArrayDeque<>();
+    private final ArrayDeque<PendingRequest> queuedRenewals = new ArrayDeque<>();
     /** The queued requests other than renewals. */
-    private final ArrayDeque<Pending> queued = new ArrayDeque<>();
+    private final ArrayDeque<PendingRequest> queuedRequests = new ArrayDeque<>();
     /** The calls that are sent before any queued request: subscription commands and retries. */
-    private final ArrayDeque<NodeCall> urgent = new ArrayDeque<>(1);
+    private final ArrayDeque<NodeCall> priorityCalls = new ArrayDeque<>(1);
 
-    private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
-    private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::deliver);
+    private final ArrayDeque<NodeCall> callsInFlight = new ArrayDeque<>();
+    private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::scheduleCallback);
     private @Nullable NodeConnection connection;
     /** The handshake of the current connection, or of the last one while there is none. */
     private Handshake handshake;
 
-    private @Nullable Marker marker;
+    private @Nullable AdmissionMarker marker;
     /**
      * The failure with which new requests are rejected immediately. Null while there is a connection or one is being
      * opened.
@@ -102,34 +102,34 @@ final class RedisLockNode implements LockNode {
     private @Nullable Failure downReason;
 
     /** The backoff before the next attempt to connect. */
-    private long pause = FIRST_PAUSE;
+    private long reconnectBackoffNanos = MIN_RECONNECT_BACKOFF_NANOS;
 
     /** Whether an attempt to connect, or the backoff before one, is in progress. */
     private boolean isConnecting;
 
     private boolean started;
     private final Timeouts timeouts;
-    private boolean checkIsDue;
+    private boolean isTimeoutCheckScheduled;
 
-    RedisLockNode(NodeSet set, int node, Environment environment) {
-        this(set, Optional.empty(), node, environment);
+    RedisLockNode(NodeSet set, int nodeIndex, Environment environment) {
+        this(set, Optional.empty(), nodeIndex, environment);
     }
 
-    RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
+    RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int nodeIndex, Environment environment) {
         this.set = set;
         this.resolver = resolver;
-        this.node = node;
+        this.nodeIndex = nodeIndex;
         this.environment = environment;
-        this.handshake = new Handshake(set, node);
-        this.scripts = new Scripts(set, node);
+        this.handshake = new Handshake(set, nodeIndex);
+        this.scripts = new Scripts(set, nodeIndex);
         this.tasks = new Serial(environment);
-        this.deliveries = new Serial(environment);
+        this.callbackExecutor = new Serial(environment);
         this.timeouts = new Timeouts(environment.now());
     }
 
     @Override
     public String address() {
-        return set.nodes().get(node).toString();
+        return set.nodes().get(nodeIndex).toString();
     }
 
     @Override
@@ -142,17 +142,17 @@ final class RedisLockNode implements LockNode {
      * {@link dev.holdfast.redlock.ExternalNode#vote}.
      */
     void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
-        Pending pending = new Pending(request, reply, environment.now());
-        tasks.add(() -> queue(pending));
+        PendingRequest pendingRequest = new PendingRequest(request, reply, environment.now());
+        tasks.add(() -> enqueue(pendingRequest));
     }
 
     /**
      * Reports that the node's address now leads to the server process with this {@code run_id}. Reconnects if the
      * current connection leads to another one.
      */
-    void follow(String run) {
+    void reconnectIfServerChanged(String runId) {
         tasks.run(() -> {
-            if (connection != null && !handshake.runId().equals(run)) {
+            if (connection != null && !handshake.runId().equals(runId)) {
                 disconnect(new Failure("its address leads to another server now"));
             }
         });
@@ -165,7 +165,7 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public boolean hasSentSince(Tick time) {
-        Tick last = sentAt;
+        Tick last = lastSentAt;
         return last != null && last.mostSince(time) >= 0;
     }
 
@@ -176,31 +176,31 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-        String name = set.keys().entry(lock);
+        String name = set.keys().entryKey(lock);
         var added = new Subscriptions.Observer(missed, observer);
         tasks.add(() -> {
-            start();
-            subscriptions.join(name, added);
+            connectOnFirstUse();
+            subscriptions.addObserver(name, added);
         });
-        return () -> tasks.add(() -> subscriptions.leave(name, added));
+        return () -> tasks.add(() -> subscriptions.removeObserver(name, added));
     }
 
     @Override
     public void observe(Runnable onChange) {
-        changed = onChange;
+        connectionListener = onChange;
     }
 
     @Override
     public void close() {
         closed = true;
-        abortOpened();
+        abortLastOpenedConnection();
         tasks.run(() -> disconnect(new Failure("closed")));
     }
 
-    private void abortOpened() {
-        NodeConnection now = opened;
-        if (now != null) {
-            now.abort();
+    private void abortLastOpenedConnection() {
+        NodeConnection lastOpened = lastOpenedConnection;
+        if (lastOpened != null) {
+            lastOpened.abort();
         }
     }
 
@@ -208,15 +208,15 @@ final class RedisLockNode implements LockNode {
      * Makes one attempt to connect and perform the handshake. It runs on its own thread, because both DNS and the
      * handshake block. A node can send anything, so any exception means that it is unreachable.
      */
-    private void open() {
+    private void connectAndHandshake() {
         NodeConnection fresh = null;
         try {
-            NodeConnection connected = NodeConnection.open(set.nodes().get(node), set.security(), resolver);
-            opened = connected;
+            NodeConnection connected = NodeConnection.open(set.nodes().get(nodeIndex), set.security(), resolver);
+            lastOpenedConnection = connected;
             fresh = connected;
-            Handshake checked = new Handshake(set, node);
-            Optional<Marker> admitted = checked.perform(connected);
-            tasks.run(() -> begin(connected, checked, admitted));
+            Handshake checked = new Handshake(set, nodeIndex);
+            Optional<AdmissionMarker> admitted = checked.perform(connected);
+            tasks.run(() -> onConnected(connected, checked, admitted));
         } catch (RuntimeException | Error e) {
             Optional.ofNullable(fresh).ifPresent(NodeConnection::abort);
             tasks.run(() -> onConnectFailure(e));
@@ -229,41 +229,41 @@ final class RedisLockNode implements LockNode {
         isConnecting = false;
         if (connection == null) {
             downReason = null;
-            fail(e);
+            disconnectOnError(e);
         } else {
-            connectLater();
+            scheduleReconnect();
         }
     }
 
-    private void begin(NodeConnection fresh, Handshake checked, Optional<Marker> admitted) {
+    private void onConnected(NodeConnection fresh, Handshake checked, Optional<AdmissionMarker> admitted) {
         isConnecting = false;
-        if (closed || (connection != null && (!isSilent(environment.now()) || hasResponded(connection)))) {
+        if (closed || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
             fresh.abort();
             return;
         }
-        endConnection(Failures.NO_ANSWER);
+        closeCurrentConnection(Failures.RESPONSE_TIMED_OUT);
         downReason = null;
         handshake = checked;
         connection = fresh;
         try {
             fresh.listen(
-                    Thread.ofPlatform().daemon().name("holdfast-replies-" + node),
+                    Thread.ofPlatform().daemon().name("holdfast-replies-" + nodeIndex),
                     answer -> {
-                        unhandledAnswers.incrementAndGet();
+                        unhandledReplyCount.incrementAndGet();
                         tasks.run(() -> {
-                            unhandledAnswers.decrementAndGet();
-                            take(fresh, () -> onAnswer(answer));
+                            unhandledReplyCount.decrementAndGet();
+                            handleConnectionEvent(fresh, () -> onCommandReply(answer));
                         });
                     },
-                    message -> tasks.run(() -> take(fresh, () -> onMessage(message))),
-                    failure -> tasks.run(() -> take(fresh, () -> fail(failure))));
+                    message -> tasks.run(() -> handleConnectionEvent(fresh, () -> onPushMessage(message))),
+                    failure -> tasks.run(() -> handleConnectionEvent(fresh, () -> disconnectOnError(failure))));
         } catch (RuntimeException | Error e) {
-            fail(e);
+            disconnectOnError(e);
             return;
         }
         marker = admitted.orElse(null);
         subscriptions.onConnected();
-        deliver(changed);
+        scheduleCallback(connectionListener);
         write();
     }
 
@@ -276,13 +276,13 @@ final class RedisLockNode implements LockNode {
             return; // Already disconnected. Keep the first reason, which is more useful.
         }
         downReason = failure;
-        endConnection(failure);
-        forEachPending(pending -> answer(pending, failure));
-        renewals.clear();
-        queued.clear();
-        deliver(changed);
+        closeCurrentConnection(failure);
+        forEachPending(pendingRequest -> completeRequest(pendingRequest, failure));
+        queuedRenewals.clear();
+        queuedRequests.clear();
+        scheduleCallback(connectionListener);
         if (!closed && !isConnecting) {
-            connectLater();
+            scheduleReconnect();
         }
     }
 
@@ -290,12 +290,12 @@ final class RedisLockNode implements LockNode {
      * Closes the current connection, and fails the calls that are in flight or waiting for a retry. Queued requests
      * stay queued.
      */
-    private void endConnection(Failure failure) {
+    private void closeCurrentConnection(Failure failure) {
         NodeConnection ended = connection;
         connection = null;
         marker = null;
-        for (ArrayDeque<NodeCall> calls : List.of(urgent, inFlight)) {
-            calls.forEach(call -> call.requests.forEach(pending -> answer(pending, failure)));
+        for (ArrayDeque<NodeCall> calls : List.of(priorityCalls, callsInFlight)) {
+            calls.forEach(call -> call.requests.forEach(pendingRequest -> completeRequest(pendingRequest, failure)));
             calls.clear();
         }
         subscriptions.onDisconnected();
@@ -304,10 +304,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void connectLater() {
+    private void scheduleReconnect() {
         isConnecting = true;
-        long jittered = (long) (pause * (0.5 + environment.random().nextDouble() / 2));
-        pause = Math.min(2 * pause, LONGEST_PAUSE);
+        long jittered = (long) (reconnectBackoffNanos * (0.5 + environment.random().nextDouble() / 2));
+        reconnectBackoffNanos = Math.min(2 * reconnectBackoffNanos, MAX_RECONNECT_BACKOFF_NANOS);
         environment.after(
                 jittered,
                 () -> tasks.run(() -> {
@@ -318,45 +318,45 @@ final class RedisLockNode implements LockNode {
                 }));
     }
 
-    private void fail(Throwable e) {
+    private void disconnectOnError(Throwable e) {
         disconnect(Failures.of(e));
         if (e instanceof Error) {
             environment.report(e);
         }
     }
 
-    private void deliver(Runnable next) {
-        deliveries.add(next);
-        tasks.afterwards(deliveries::drain);
+    private void scheduleCallback(Runnable next) {
+        callbackExecutor.add(next);
+        tasks.afterwards(callbackExecutor::drain);
     }
 
-    private void answer(Pending pending, Failure failure) {
+    private void completeRequest(PendingRequest pendingRequest, Failure failure) {
         failureCause = failure.cause();
-        answer(pending, new Reply.Unreachable(failure.reason()));
+        completeRequest(pendingRequest, new Reply.Unreachable(failure.reason()));
     }
 
-    private void answer(Pending pending, Reply reply) {
-        answer(pending, reply, Optional.empty());
+    private void completeRequest(PendingRequest pendingRequest, Reply reply) {
+        completeRequest(pendingRequest, reply, Optional.empty());
     }
 
-    private void answer(Pending pending, Reply reply, Optional<Voter> voter) {
-        if (!pending.answered) {
-            pending.answered = true;
-            deliver(() -> pending.reply.accept(reply, voter));
+    private void completeRequest(PendingRequest pendingRequest, Reply reply, Optional<Voter> voter) {
+        if (!pendingRequest.isCompleted) {
+            pendingRequest.isCompleted = true;
+            scheduleCallback(() -> pendingRequest.onReply.accept(reply, voter));
         }
     }
 
-    private void queue(Pending pending) {
+    private void enqueue(PendingRequest pendingRequest) {
         if (closed || downReason != null) {
-            answer(pending, downReason == null ? new Failure("closed") : downReason);
+            completeRequest(pendingRequest, downReason == null ? new Failure("closed") : downReason);
             return;
         }
-        (pending.request instanceof Request.Renew ? renewals : queued).add(pending);
-        start();
-        checkLater();
+        (pendingRequest.request instanceof Request.Renew ? queuedRenewals : queuedRequests).add(pendingRequest);
+        connectOnFirstUse();
+        scheduleTimeoutCheck();
     }
 
-    private void start() {
+    private void connectOnFirstUse() {
         if (!started) {
             started = true;
             connect();
@@ -368,7 +368,7 @@ final class RedisLockNode implements LockNode {
             isConnecting = true;
             downReason = null;
             try {
-                Thread.ofPlatform().daemon().name("holdfast-connect-" + node).start(this::open);
+                Thread.ofPlatform().daemon().name("holdfast-connect-" + nodeIndex).start(this::connectAndHandshake);
             } catch (OutOfMemoryError noThread) {
                 onConnectFailure(noThread); // Schedule a retry, or no further attempt would follow.
             }
@@ -377,9 +377,9 @@ final class RedisLockNode implements LockNode {
 
     private void write() {
         while (connection != null
-                && ((!urgent.isEmpty() && inFlight.size() < MOST)
-                        || (!nextQueue().isEmpty() && inFlight.size() < FEW))) {
-            NodeCall call = urgent.isEmpty() ? nextCall() : urgent.remove();
+                && ((!priorityCalls.isEmpty() && callsInFlight.size() < MAX_BATCH_SIZE)
+                        || (!nextQueue().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH))) {
+            NodeCall call = priorityCalls.isEmpty() ? nextCall() : priorityCalls.remove();
             if (call != null) {
                 write(connection, call);
             }
@@ -388,31 +388,31 @@ final class RedisLockNode implements LockNode {
 
     private void write(NodeConnection to, NodeCall call) {
         Tick now = environment.now();
-        sentAt = now;
-        if (inFlight.isEmpty()) {
-            timeouts.restartSilence(now);
+        lastSentAt = now;
+        if (callsInFlight.isEmpty()) {
+            timeouts.restartResponseWait(now);
         }
-        checkLater();
+        scheduleTimeoutCheck();
         try {
-            CommandArguments command = call.command(scripts);
-            inFlight.add(call);
+            CommandArguments command = call.encode(scripts);
+            callsInFlight.add(call);
             to.send(command);
         } catch (RuntimeException | Error e) {
             // Take the call out of flight, because a partly sent call must not be matched to the next reply.
-            inFlight.remove(call);
-            urgent.add(call);
-            fail(e);
+            callsInFlight.remove(call);
+            priorityCalls.add(call);
+            disconnectOnError(e);
         }
     }
 
-    private ArrayDeque<Pending> nextQueue() {
-        return renewals.isEmpty() ? queued : renewals;
+    private ArrayDeque<PendingRequest> nextQueue() {
+        return queuedRenewals.isEmpty() ? queuedRequests : queuedRenewals;
     }
 
-    private void forEachPending(Consumer<Pending> action) {
-        inFlight.forEach(call -> call.requests.forEach(action));
-        renewals.forEach(action);
-        queued.forEach(action);
+    private void forEachPending(Consumer<PendingRequest> action) {
+        callsInFlight.forEach(call -> call.requests.forEach(action));
+        queuedRenewals.forEach(action);
+        queuedRequests.forEach(action);
     }
 
     /**
@@ -420,16 +420,16 @@ final class RedisLockNode implements LockNode {
      * may not vote.
      */
     private @Nullable NodeCall nextCall() {
-        List<Pending> requests = new ArrayList<>(Math.min(renewals.size() + queued.size(), MOST));
-        Pending first = nextQueue().remove();
+        List<PendingRequest> requests = new ArrayList<>(Math.min(queuedRenewals.size() + queuedRequests.size(), MAX_BATCH_SIZE));
+        PendingRequest first = nextQueue().remove();
         requests.add(first);
         if (first.request instanceof Request.OnLock) {
-            Pending next = nextQueue().peek();
-            while (next != null && next.request instanceof Request.OnLock && requests.size() < MOST) {
+            PendingRequest next = nextQueue().peek();
+            while (next != null && next.request instanceof Request.OnLock && requests.size() < MAX_BATCH_SIZE) {
                 requests.add(nextQueue().remove());
                 next = nextQueue().peek();
             }
-            if (marker == null || marker.isOfLoss()) {
+            if (marker == null || marker.isForQuarantine()) {
                 refuseWithoutVote(requests);
             }
         }
@@ -440,92 +440,92 @@ final class RedisLockNode implements LockNode {
      * Refuses the requests that a node without a vote cannot handle, and removes them from the list. Only those that a
      * quarantined node stores remain.
      */
-    private void refuseWithoutVote(List<Pending> requests) {
-        for (Pending pending : requests) {
-            if (marker == null || !((Request.OnLock) pending.request).isStoredInQuarantine()) {
-                answer(pending, new Reply.NoVote(handshake.objection()));
+    private void refuseWithoutVote(List<PendingRequest> requests) {
+        for (PendingRequest pendingRequest : requests) {
+            if (marker == null || !((Request.OnLock) pendingRequest.request).isStoredInQuarantine()) {
+                completeRequest(pendingRequest, new Reply.NoVote(handshake.noVoteReason()));
             }
         }
-        requests.removeIf(pending -> pending.answered);
+        requests.removeIf(pendingRequest -> pendingRequest.isCompleted);
     }
 
     /**
      * Handles an event from a connection, unless that connection has been replaced. An exception counts as a failure of
      * the Redis node.
      */
-    private void take(NodeConnection from, Runnable received) {
+    private void handleConnectionEvent(NodeConnection from, Runnable received) {
         if (from != connection) {
             return; // The event is from a connection that has been closed.
         }
-        timeouts.restartSilence(environment.now());
+        timeouts.restartResponseWait(environment.now());
         try {
             received.run();
         } catch (RuntimeException | Error e) {
-            fail(e);
+            disconnectOnError(e);
         }
         write();
     }
 
-    private void onAnswer(Object answer) {
-        pause = FIRST_PAUSE; // Reset only now: a node may accept connections but never reply.
+    private void onCommandReply(Object answer) {
+        reconnectBackoffNanos = MIN_RECONNECT_BACKOFF_NANOS; // Reset only now: a node may accept connections but never reply.
         failureCause = Optional.empty();
-        NodeCall call = inFlight.peek();
+        NodeCall call = callsInFlight.peek();
         if (call == null) {
-            throw new IllegalStateException(Failures.UNREQUESTED);
+            throw new IllegalStateException(Failures.UNEXPECTED_REPLY_MESSAGE);
         }
-        if (answer instanceof JedisDataException e && Failures.isNoScript(e) && !call.whole) {
+        if (answer instanceof JedisDataException e && Failures.isNoScript(e) && !call.sendScriptSource) {
             // The node has lost its script cache. Retry with the script's full source, which the node then caches.
-            call.whole = true;
-            urgent.add(call);
+            call.sendScriptSource = true;
+            priorityCalls.add(call);
         } else if (answer instanceof JedisDataException e
-                && Failures.isFull(e)
+                && Failures.isOutOfMemory(e)
                 && call.marker != null
-                && !call.marker.isOfLoss()
-                && call.memory != Functions.Memory.FULL
-                && scripts.serveFullNodes()) {
+                && !call.marker.isForQuarantine()
+                && call.memoryMode != Functions.MemoryMode.FULL
+                && scripts.supportsFullNodes()) {
             // The node is out of memory, and has executed nothing of the call. Retry in the next memory mode.
-            if (call.memory == Functions.Memory.FREE) {
-                call.memory = Functions.Memory.RESERVE;
-                urgent.add(call);
+            if (call.memoryMode == Functions.MemoryMode.NORMAL) {
+                call.memoryMode = Functions.MemoryMode.RESERVE;
+                priorityCalls.add(call);
             } else {
-                askFullNode(call.requests, call.marker);
+                retryOnFullNode(call.requests, call.marker);
             }
         } else if (call.channel == null) {
-            onReplies(call, answer);
+            completeCall(call, answer);
         } else if (!(answer instanceof JedisDataException)) {
             throw new IllegalStateException("unexpected answer to a subscription: " + answer);
         } // Otherwise the user lacks the permission to subscribe. Waiters still poll periodically.
-        inFlight.remove();
+        callsInFlight.remove();
     }
 
-    private void onReplies(NodeCall call, Object answer) {
+    private void completeCall(NodeCall call, Object answer) {
         Tick now = environment.now();
-        timeouts.onResponse(call.requests.getFirst().age.elapsed(now), now);
+        timeouts.onResponse(call.requests.getFirst().age.elapsedNanos(now), now);
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
-        if (set.external() && call.isOnLocks() && call.marker != null && answer instanceof List<?> vote) {
+        if (set.external() && call.hasLockRequests() && call.marker != null && answer instanceof List<?> vote) {
             // The vote belongs to the call's marker, because lock requests take effect only if the server has the
             // marker that they carry.
-            Members members = Replies.members(Replies.text(vote, 0), set.nodes().size());
-            voter = Optional.of(new Voter(node, call.marker.generation(), members));
+            Members members = Replies.parseMembers(Replies.stringAt(vote, 0), set.nodes().size());
+            voter = Optional.of(new Voter(nodeIndex, call.marker.generation(), members));
             answers = (List<?>) vote.get(1);
-        } else if (set.external() && call.isOnLocks() && !(answer instanceof JedisDataException)) {
+        } else if (set.external() && call.hasLockRequests() && !(answer instanceof JedisDataException)) {
             throw new IllegalArgumentException("a vote without its members: " + answer);
         }
         List<Request> requests = new ArrayList<>(call.requests.size());
-        call.requests.forEach(pending -> requests.add(pending.request));
+        call.requests.forEach(pendingRequest -> requests.add(pendingRequest.request));
         // Parse the whole reply before completing any request, because a call with a malformed reply counts as
         // unanswered.
-        boolean isInQuarantine = call.isOnLocks() && call.marker != null && call.marker.isOfLoss();
-        List<Reply> replies = Replies.ofCall(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adopt);
+        boolean isInQuarantine = call.hasLockRequests() && call.marker != null && call.marker.isForQuarantine();
+        List<Reply> replies = Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adoptMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
             // Send renewals to a quarantined node only if it has no marker at all. A renewal raises the node's greatest
             // token, which would hide that its disk was restored from an older state.
             if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
-                marker = Marker.ofLoss(loss.nonce());
+                marker = AdmissionMarker.forQuarantine(loss.nonce());
             }
-            answer(
+            completeRequest(
                     call.requests.get(i),
                     isInQuarantine ? ((Request.OnLock) requests.get(i)).inQuarantine(reply) : reply,
                     voter);
@@ -536,21 +536,21 @@ final class RedisLockNode implements LockNode {
      * Retries, in a separate call, those of the refused requests that a node can still execute while it is out of
      * memory. The others get no vote.
      */
-    private void askFullNode(List<Pending> refused, Marker of) {
-        List<Pending> possible = new ArrayList<>(refused.size());
-        for (Pending pending : refused) {
-            Optional<Request> request = Scripts.onFullNode(pending.request);
+    private void retryOnFullNode(List<PendingRequest> refused, AdmissionMarker callMarker) {
+        List<PendingRequest> possible = new ArrayList<>(refused.size());
+        for (PendingRequest pendingRequest : refused) {
+            Optional<Request> request = Scripts.reduceForFullNode(pendingRequest.request);
             if (request.isPresent()) {
-                pending.request = request.get();
-                possible.add(pending);
+                pendingRequest.request = request.get();
+                possible.add(pendingRequest);
             } else {
-                answer(pending, new Reply.NoVote(Failures.FULL));
+                completeRequest(pendingRequest, new Reply.NoVote(Failures.OUT_OF_MEMORY_MESSAGE));
             }
         }
         if (!possible.isEmpty()) {
-            NodeCall call = new NodeCall(possible, of);
-            call.memory = Functions.Memory.FULL;
-            urgent.add(call);
+            NodeCall call = new NodeCall(possible, callMarker);
+            call.memoryMode = Functions.MemoryMode.FULL;
+            priorityCalls.add(call);
         }
     }
 
@@ -558,34 +558,34 @@ final class RedisLockNode implements LockNode {
      * Adopts the admission marker that the node has reported, if it belongs to this node and this server process.
      * Returns the reply for requests that carried an outdated marker.
      */
-    private Reply adopt(String text) {
-        marker = text.isEmpty() ? null : handshake.accept(Marker.parse(text)).orElse(null);
-        return new Reply.NoVote(marker == null ? Handshake.UNADMITTED : "it can vote again; retry");
+    private Reply adoptMarker(String text) {
+        marker = text.isEmpty() ? null : handshake.validateMarker(AdmissionMarker.parse(text)).orElse(null);
+        return new Reply.NoVote(marker == null ? Handshake.QUARANTINED_MESSAGE : "it can vote again; retry");
     }
 
     // Timeouts.
 
-    private void checkLater() {
-        if (!checkIsDue) {
-            checkIsDue = true;
+    private void scheduleTimeoutCheck() {
+        if (!isTimeoutCheckScheduled) {
+            isTimeoutCheckScheduled = true;
             Tick now = environment.now();
-            long delay = timeouts.untilCheck();
-            environment.after(delay, () -> tasks.run(() -> check(now, delay)));
+            long delay = timeouts.checkIntervalNanos();
+            environment.after(delay, () -> tasks.run(() -> checkTimeouts(now, delay)));
         }
     }
 
-    private void check(Tick setAt, long delay) {
-        checkIsDue = false;
+    private void checkTimeouts(Tick setAt, long delay) {
+        isTimeoutCheckScheduled = false;
         Tick now = environment.now();
         long stalled = timeouts.onCheck(setAt, delay, now);
         if (stalled > 0) {
-            forEachPending(pending -> pending.age.skip(stalled, now));
+            forEachPending(pendingRequest -> pendingRequest.age.exclude(stalled, now));
         }
-        if (connection == null || !timeouts.mayWaitForReader(now) || !hasResponded(connection)) {
-            failOverdue(now);
+        if (connection == null || !timeouts.mayWaitForReader(now) || !hasUnhandledResponse(connection)) {
+            failTimedOutRequests(now);
         }
-        if (!inFlight.isEmpty() || !nextQueue().isEmpty()) {
-            checkLater();
+        if (!callsInFlight.isEmpty() || !nextQueue().isEmpty()) {
+            scheduleTimeoutCheck();
         }
     }
 
@@ -593,68 +593,68 @@ final class RedisLockNode implements LockNode {
      * Whether a response has arrived but has not been handled yet. It checks the stages in the order in which a
      * response passes them, so that it cannot miss one that is moving on.
      */
-    private boolean hasResponded(NodeConnection open) {
-        return open.hasUnread() || unhandledAnswers.get() > 0;
+    private boolean hasUnhandledResponse(NodeConnection open) {
+        return open.hasUnreadBytes() || unhandledReplyCount.get() > 0;
     }
 
-    private void failOverdue(Tick now) {
+    private void failTimedOutRequests(Tick now) {
         boolean isConnected = connection != null;
-        Failure failure = isConnected ? Failures.NO_ANSWER : whyNotConnected();
-        forEachPending(pending -> {
-            if (pending.age.elapsed(now) >= timeouts.of(pending.request, isConnected)) {
-                answer(pending, failure);
+        Failure failure = isConnected ? Failures.RESPONSE_TIMED_OUT : notConnectedFailure();
+        forEachPending(pendingRequest -> {
+            if (pendingRequest.age.elapsedNanos(now) >= timeouts.requestTimeoutNanos(pendingRequest.request, isConnected)) {
+                completeRequest(pendingRequest, failure);
             }
         });
-        renewals.removeIf(pending -> pending.answered);
-        queued.removeIf(pending -> pending.answered);
-        if (isSilent(now) && timeouts.isGone(now)) {
+        queuedRenewals.removeIf(pendingRequest -> pendingRequest.isCompleted);
+        queuedRequests.removeIf(pendingRequest -> pendingRequest.isCompleted);
+        if (isUnresponsive(now) && timeouts.shouldDisconnect(now)) {
             disconnect(failure);
-        } else if (isSilent(now)) {
+        } else if (isUnresponsive(now)) {
             connect();
         }
     }
 
-    private boolean isSilent(Tick now) {
-        return !inFlight.isEmpty() && timeouts.isSilent(now);
+    private boolean isUnresponsive(Tick now) {
+        return !callsInFlight.isEmpty() && timeouts.isUnresponsive(now);
     }
 
-    private Failure whyNotConnected() {
-        NodeSet.Endpoint endpoint = set.nodes().get(node);
-        boolean waitsForDns = resolver.filter(it -> it.isWaiting(endpoint)).isPresent();
-        return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.NO_CONNECTION;
+    private Failure notConnectedFailure() {
+        NodeSet.Endpoint endpoint = set.nodes().get(nodeIndex);
+        boolean waitsForDns = resolver.filter(it -> it.isBlockedOnDns(endpoint)).isPresent();
+        return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.CONNECT_TIMED_OUT;
     }
 
     // Notifications.
 
     private void subscribe(Command command, String name) {
         if (connection != null) {
-            urgent.add(new NodeCall(command, name));
+            priorityCalls.add(new NodeCall(command, name));
         }
     }
 
-    private void onMessage(List<?> message) {
-        String kind = Replies.text(message, 0);
-        String name = Replies.text(message, 1);
+    private void onPushMessage(List<?> message) {
+        String kind = Replies.stringAt(message, 0);
+        String name = Replies.stringAt(message, 1);
         if (!kind.equals("message")) {
-            NodeCall call = inFlight.peek();
+            NodeCall call = callsInFlight.peek();
             if (call == null || !name.equals(call.channel)) {
                 throw new IllegalStateException("it confirms a subscription that it was not asked for");
             }
-            inFlight.remove();
+            callsInFlight.remove();
         }
         subscriptions.onMessage(kind, name, message);
     }
 
     /** A request that is waiting for its reply. */
-    private static final class Pending {
+    private static final class PendingRequest {
         private Request request;
-        private final BiConsumer<Reply, Optional<Voter>> reply;
+        private final BiConsumer<Reply, Optional<Voter>> onReply;
         private final Stopwatch age;
-        private boolean answered;
+        private boolean isCompleted;
 
-        Pending(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
+        PendingRequest(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
             this.request = request;
-            this.reply = reply;
+            this.onReply = reply;
             this.age = new Stopwatch(sent);
         }
     }
@@ -664,44 +664,44 @@ final class RedisLockNode implements LockNode {
      * or a subscription change.
      */
     private static final class NodeCall {
-        private final List<Pending> requests;
-        private final @Nullable Marker marker;
-        private final @Nullable Command command;
+        private final List<PendingRequest> requests;
+        private final @Nullable AdmissionMarker marker;
+        private final @Nullable Command subscriptionCommand;
         private final @Nullable String channel;
-        private boolean whole;
-        private Functions.Memory memory = Functions.Memory.FREE;
+        private boolean sendScriptSource;
+        private Functions.MemoryMode memoryMode = Functions.MemoryMode.NORMAL;
 
-        NodeCall(List<Pending> requests, @Nullable Marker marker) {
+        NodeCall(List<PendingRequest> requests, @Nullable AdmissionMarker marker) {
             this.requests = requests;
             this.marker = marker;
-            this.command = null;
+            this.subscriptionCommand = null;
             this.channel = null;
         }
 
         NodeCall(Command command, String channel) {
             this.requests = List.of();
             this.marker = null;
-            this.command = command;
+            this.subscriptionCommand = command;
             this.channel = channel;
         }
 
-        boolean isOnLocks() {
+        boolean hasLockRequests() {
             return !requests.isEmpty() && requests.getFirst().request instanceof Request.OnLock;
         }
 
-        CommandArguments command(Scripts scripts) {
-            if (command != null && channel != null) {
-                return new CommandArguments(command).add(channel);
+        CommandArguments encode(Scripts scripts) {
+            if (subscriptionCommand != null && channel != null) {
+                return new CommandArguments(subscriptionCommand).add(channel);
             }
             List<Request.OnLock> onLocks = new ArrayList<>(requests.size());
-            for (Pending pending : requests) {
-                if (pending.request instanceof Request.OnLock onLock) {
+            for (PendingRequest pendingRequest : requests) {
+                if (pendingRequest.request instanceof Request.OnLock onLock) {
                     onLocks.add(onLock);
                 }
             }
             return marker == null || onLocks.isEmpty()
-                    ? scripts.onNode(requests.getFirst().request, whole)
-                    : scripts.onLocks(onLocks, marker, whole, memory);
+                    ? scripts.encodeNodeRequest(requests.getFirst().request, sendScriptSource)
+                    : scripts.encodeLockRequests(onLocks, marker, sendScriptSource, memoryMode);
         }
     }
 }

@@ -27,14 +27,14 @@ import redis.clients.jedis.exceptions.JedisDataException;
 final class Replies {
 
     /** The maximum length of a string in a reply. The longest real one is a refusal that names two node sets. */
-    private static final int LONGEST_TEXT = 1000;
+    private static final int MAX_STRING_BYTES = 1000;
 
     /**
      * The exclusive upper limit of the numbers in a reply. The scripts refuse fencing tokens from 2^52 on, and this
      * process proposes a token above those that it has seen. The limit keeps one faulty node from making it propose a
      * token that all other nodes refuse.
      */
-    private static final long FIRST_ABSURD_NUMBER = (1L << 52) - 1;
+    private static final long NUMBER_LIMIT_EXCLUSIVE = (1L << 52) - 1;
 
     private Replies() {}
 
@@ -44,37 +44,37 @@ final class Replies {
      * @param onMarker receives the node's admission marker if the reply contains it, and returns the reply for a
      *     request that carried a different marker
      */
-    static List<Reply> ofCall(List<Request> requests, Object answer, Function<String, Reply> onMarker) {
+    static List<Reply> parseCallReply(List<Request> requests, Object rawReply, Function<String, Reply> onMarker) {
         // The script returns one result per request, or a single result for all of them. The latter is an error, a
         // marker mismatch, or the reply to a request about the node itself.
-        List<?> answers = answer instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
+        List<?> rawReplies = rawReply instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
                 ? each
-                : Collections.nCopies(requests.size(), answer);
-        if (answers.size() != requests.size()) {
-            throw new IllegalArgumentException(answers.size() + " answers to " + requests.size() + " requests");
+                : Collections.nCopies(requests.size(), rawReply);
+        if (rawReplies.size() != requests.size()) {
+            throw new IllegalArgumentException(rawReplies.size() + " answers to " + requests.size() + " requests");
         }
-        List<Reply> replies = new ArrayList<>(answers.size());
-        for (int i = 0; i < answers.size(); i++) {
-            replies.add(reply(requests.get(i), answers.get(i), onMarker));
+        List<Reply> replies = new ArrayList<>(rawReplies.size());
+        for (int i = 0; i < rawReplies.size(); i++) {
+            replies.add(parseRequestReply(requests.get(i), rawReplies.get(i), onMarker));
         }
         return replies;
     }
 
-    private static Reply reply(Request request, Object answer, Function<String, Reply> onMarker) {
-        return switch (answer) {
-            case Long _ -> done(request);
+    private static Reply parseRequestReply(Request request, Object rawReply, Function<String, Reply> onMarker) {
+        return switch (rawReply) {
+            case Long _ -> successReplyFor(request);
             case List<?> list -> {
-                String kind = text(list, 0);
+                String kind = stringAt(list, 0);
                 if (kind.equals("MARKER")) {
-                    yield onMarker.apply(text(list, 1));
+                    yield onMarker.apply(stringAt(list, 1));
                 }
                 if (kind.equals("ADMITTED")) {
-                    var _ = onMarker.apply(text(list, 4));
+                    var _ = onMarker.apply(stringAt(list, 4));
                 }
                 yield parse(request, list);
             }
             case JedisDataException e -> new Reply.Unreachable(Failures.describe(e));
-            default -> throw new IllegalArgumentException("unexpected answer: " + answer);
+            default -> throw new IllegalArgumentException("unexpected answer: " + rawReply);
         };
     }
 
@@ -82,7 +82,7 @@ final class Replies {
      * Interprets the script's short success reply, an integer. For an acquisition, it means that the node has granted
      * the proposed token, and that the last holder released the lock gracefully.
      */
-    static Reply done(Request request) {
+    static Reply successReplyFor(Request request) {
         return switch (request) {
             case Request.Acquire acquire -> new Reply.Granted(acquire.hint(), false);
             case Request.Observe _, Request.Enlist _, Request.Status _ ->
@@ -97,42 +97,42 @@ final class Replies {
         };
     }
 
-    static Reply parse(Request request, List<?> answer) {
-        String kind = text(answer, 0);
-        if (!kindsOf(request).contains(kind)) {
+    static Reply parse(Request request, List<?> rawReply) {
+        String kind = stringAt(rawReply, 0);
+        if (!allowedReplyKinds(request).contains(kind)) {
             throw new IllegalArgumentException("unexpected answer of a script: " + kind);
         }
         return switch (kind) {
             case "GRANTED" ->
-                new Reply.Granted(number(answer, 1), text(answer, 2).equals("1"));
-            case "HELD" -> new Reply.Held(record(answer), number(answer, 4));
-            case "OBSERVED" -> new Reply.Observed(record(answer), number(answer, 4), (int) number(answer, 5));
-            case "LISTED" -> listed(answer);
+                new Reply.Granted(parseNumber(rawReply, 1), stringAt(rawReply, 2).equals("1"));
+            case "HELD" -> new Reply.Held(parseLockRecord(rawReply), parseNumber(rawReply, 4));
+            case "OBSERVED" -> new Reply.Observed(parseLockRecord(rawReply), parseNumber(rawReply, 4), (int) parseNumber(rawReply, 5));
+            case "LISTED" -> parseRoster(rawReply);
             case "STALE" -> new Reply.Stale();
             case "GONE" -> new Reply.Gone();
-            case "OVERTAKEN" -> new Reply.Overtaken(number(answer, 1));
-            case "ADMITTED" -> new Reply.Admitted(text(answer, 1), text(answer, 2), number(answer, 3));
+            case "OVERTAKEN" -> new Reply.Overtaken(parseNumber(rawReply, 1));
+            case "ADMITTED" -> new Reply.Admitted(stringAt(rawReply, 1), stringAt(rawReply, 2), parseNumber(rawReply, 3));
             case "FORGOTTEN" ->
                 new Reply.Forgotten(
-                        text(answer, 1),
-                        text(answer, 2),
-                        text(answer, 3),
-                        number(answer, 4),
-                        text(answer, 5).equals("1"));
-            default -> new Reply.NoVote(text(answer, 1));
+                        stringAt(rawReply, 1),
+                        stringAt(rawReply, 2),
+                        stringAt(rawReply, 3),
+                        parseNumber(rawReply, 4),
+                        stringAt(rawReply, 5).equals("1"));
+            default -> new Reply.NoVote(stringAt(rawReply, 1));
         };
     }
 
-    private static Reply listed(List<?> answer) {
+    private static Reply parseRoster(List<?> rawReply) {
         Map<String, Long> entries = new TreeMap<>();
-        for (int at = 1; at < answer.size(); at += 2) {
-            entries.put(text(answer, at), number(answer, at + 1));
+        for (int at = 1; at < rawReply.size(); at += 2) {
+            entries.put(stringAt(rawReply, at), parseNumber(rawReply, at + 1));
         }
         return new Reply.Listed(entries);
     }
 
     /** The kinds of replies that the scripts can give to this request, apart from the short success reply. */
-    private static List<String> kindsOf(Request request) {
+    private static List<String> allowedReplyKinds(Request request) {
         return switch (request) {
             case Request.Acquire _ -> List.of("GRANTED", "HELD", "STALE", "REFUSED");
             case Request.Renew _ -> List.of("HELD", "STALE", "REFUSED");
@@ -147,23 +147,23 @@ final class Replies {
     }
 
     /** Parses the reply to a probe of an external node, in a set with the given number of nodes. */
-    static Sight sight(String run, List<?> answer, int nodes) {
-        Reply status = parse(new Request.Status(""), (List<?>) answer.getFirst());
+    static Sight parseProbeReply(String run, List<?> rawReply, int nodes) {
+        Reply status = parse(new Request.Status(""), (List<?>) rawReply.getFirst());
         if (status instanceof Reply.NoVote) {
             return Sight.refused(run, status);
         }
-        Set<Integer> inUse = words(text(answer, 2)).map(Integer::valueOf).collect(Collectors.toSet());
-        Set<String> signed = words(text(answer, 3)).collect(Collectors.toSet());
-        return new Sight(run, status, members(text(answer, 1), nodes), inUse, signed);
+        Set<Integer> inUse = splitAtCommas(stringAt(rawReply, 2)).map(Integer::valueOf).collect(Collectors.toSet());
+        Set<String> signed = splitAtCommas(stringAt(rawReply, 3)).collect(Collectors.toSet());
+        return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, signed);
     }
 
     /** Parses the members that an external node has recorded. The text is empty until the node is first probed. */
-    static Members members(String text, int nodes) {
+    static Members parseMembers(String text, int nodes) {
         List<Member> members = text.isEmpty()
                 ? Collections.nCopies(nodes, Member.UNRECORDED)
-                : words(text)
+                : splitAtCommas(text)
                         .map(member -> member.split("\\.", 2))
-                        .map(parts -> new Member(number(parts[0]), parts[1]))
+                        .map(parts -> new Member(parseNumber(parts[0]), parts[1]))
                         .toList();
         if (members.size() != nodes) {
             throw new IllegalStateException("its node set has " + members.size() + " Redis nodes, not " + nodes
@@ -172,7 +172,7 @@ final class Replies {
         return new Members(members);
     }
 
-    private static Stream<String> words(String text) {
+    private static Stream<String> splitAtCommas(String text) {
         return text.isEmpty() ? Stream.empty() : Stream.of(text.split(",", -1));
     }
 
@@ -180,42 +180,42 @@ final class Replies {
      * Parses the lock entry in a Pub/Sub notification. Returns empty for malformed text, because any client can publish
      * anything.
      */
-    static Optional<Reply.Observed> change(List<?> message) {
+    static Optional<Reply.Observed> parseNotification(List<?> message) {
         try {
-            String[] fields = text(message, 2).split(" ", -1);
-            LockRecord record = record(fields[1], fields[2], fields[3]);
-            return Optional.of(new Reply.Observed(record, number(fields[0]), 0));
+            String[] fields = stringAt(message, 2).split(" ", -1);
+            LockRecord record = parseLockRecord(fields[1], fields[2], fields[3]);
+            return Optional.of(new Reply.Observed(record, parseNumber(fields[0]), 0));
         } catch (RuntimeException _) {
             return Optional.empty();
         }
     }
 
-    private static LockRecord record(List<?> answer) {
-        return record(text(answer, 1), text(answer, 2), text(answer, 3));
+    private static LockRecord parseLockRecord(List<?> rawReply) {
+        return parseLockRecord(stringAt(rawReply, 1), stringAt(rawReply, 2), stringAt(rawReply, 3));
     }
 
-    private static LockRecord record(String attempt, String operation, String leaseMillis) {
+    private static LockRecord parseLockRecord(String attempt, String operation, String leaseMillis) {
         if (attempt.isEmpty()) {
             throw new IllegalArgumentException("a lock's entry without an attempt");
         }
-        return new LockRecord(attempt, number(operation), number(leaseMillis));
+        return new LockRecord(attempt, parseNumber(operation), parseNumber(leaseMillis));
     }
 
-    static String text(List<?> answer, int index) {
-        return switch (answer.get(index)) {
-            case byte[] bytes when bytes.length <= LONGEST_TEXT -> new String(bytes, UTF_8);
+    static String stringAt(List<?> rawReply, int index) {
+        return switch (rawReply.get(index)) {
+            case byte[] bytes when bytes.length <= MAX_STRING_BYTES -> new String(bytes, UTF_8);
             case Long number -> number.toString();
-            case null, default -> throw new IllegalArgumentException("unexpected answer of a script: " + answer);
+            case null, default -> throw new IllegalArgumentException("unexpected answer of a script: " + rawReply);
         };
     }
 
-    private static long number(List<?> answer, int index) {
-        return number(text(answer, index));
+    private static long parseNumber(List<?> rawReply, int index) {
+        return parseNumber(stringAt(rawReply, index));
     }
 
-    private static long number(String text) {
+    private static long parseNumber(String text) {
         long number = Long.parseLong(text);
-        if (number < 0 || number >= FIRST_ABSURD_NUMBER) {
+        if (number < 0 || number >= NUMBER_LIMIT_EXCLUSIVE) {
             throw new IllegalArgumentException("no number of a node: " + number);
         }
         return number;

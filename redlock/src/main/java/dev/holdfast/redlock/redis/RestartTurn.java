@@ -21,12 +21,12 @@ public final class RestartTurn {
      */
     public static final Duration LENGTH = Duration.ofSeconds(30);
 
-    private static final String IS_OWN = "redis.call('GET', KEYS[1]) == ARGV[1]";
-    private static final String EXTEND =
-            "if " + IS_OWN + " then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return 0";
-    private static final String TAKE =
-            "if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return 1 end " + EXTEND;
-    private static final String WITHDRAW = "if " + IS_OWN + " then return redis.call('DEL', KEYS[1]) end return 0";
+    private static final String IS_HOLDER_CONDITION = "redis.call('GET', KEYS[1]) == ARGV[1]";
+    private static final String EXTEND_SCRIPT =
+            "if " + IS_HOLDER_CONDITION + " then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return 0";
+    private static final String ACQUIRE_SCRIPT =
+            "if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return 1 end " + EXTEND_SCRIPT;
+    private static final String RELEASE_SCRIPT = "if " + IS_HOLDER_CONDITION + " then return redis.call('DEL', KEYS[1]) end return 0";
 
     private final NodeSet set;
     private final String cluster;
@@ -46,30 +46,30 @@ public final class RestartTurn {
      * the start of the call.
      */
     public boolean take() {
-        if (run(TAKE) >= NodeCalls.quorum(set)) {
+        if (runOnEachNode(ACQUIRE_SCRIPT) >= NodeCalls.quorum(set)) {
             return true;
         }
         // Withdraw from a minority of nodes. Otherwise clusters that each have a minority would all wait for the
         // expiry.
-        run(WITHDRAW);
+        runOnEachNode(RELEASE_SCRIPT);
         return false;
     }
 
     /** Extends the restart lease to {@link #LENGTH} from now. Does nothing if this cluster does not hold it. */
     public void extend() {
-        run(EXTEND);
+        runOnEachNode(EXTEND_SCRIPT);
     }
 
     /** Runs a script on each Redis node, and returns the number of nodes on which it has changed the key. */
-    private long run(String script) {
-        return NodeCalls.onEach(
+    private long runOnEachNode(String script) {
+        return NodeCalls.callEachNode(
                         set,
                         Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
                         (_, connection) -> connection.call(command(
                                 Command.EVAL,
                                 script,
                                 "1",
-                                set.keys().restarting(),
+                                set.keys().restartLeaseKey(),
                                 cluster,
                                 Long.toString(LENGTH.toMillis()))),
                         (_, _) -> 0L)

@@ -8,7 +8,7 @@ import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Members;
 import dev.holdfast.redlock.Request;
-import dev.holdfast.redlock.redis.Handshake.Marker;
+import dev.holdfast.redlock.redis.Handshake.AdmissionMarker;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -32,8 +32,8 @@ final class Scripts {
     private static final byte[] ONE = {'1'};
     private static final byte[] ZERO = {'0'};
     private static final byte[] DASH = {'-'};
-    private static final String ZEROS = "0000000000000000";
-    private static final long LARGEST = 9_999_999_999_999_999L;
+    private static final String ZERO_PADDING = "0000000000000000";
+    private static final long MAX_16_DIGIT_NUMBER = 9_999_999_999_999_999L;
 
     // The codes of the request kinds. The constants have the same names in lock.lua.
     private static final String ACQUIRE = "A";
@@ -50,19 +50,19 @@ final class Scripts {
     private static final String JOIN_ROSTER = "M";
 
     private final NodeSet set;
-    private final byte[] id;
-    private final byte[] node;
-    private final byte[] max;
-    private final byte[] watch;
-    private final NodeKeys layout;
+    private final byte[] nodeId;
+    private final byte[] admissionMarkerKey;
+    private final byte[] maxTokenKey;
+    private final byte[] quarantineNonceKey;
+    private final NodeKeys nodeKeys;
 
     Scripts(NodeSet set, int node) {
         this.set = set;
-        this.layout = set.keys();
-        this.id = set.id(node).getBytes(UTF_8);
-        this.node = layout.marker().getBytes(UTF_8);
-        this.max = layout.max().getBytes(UTF_8);
-        this.watch = layout.watch().getBytes(UTF_8);
+        this.nodeKeys = set.keys();
+        this.nodeId = set.nodeId(node).getBytes(UTF_8);
+        this.admissionMarkerKey = nodeKeys.admissionMarkerKey().getBytes(UTF_8);
+        this.maxTokenKey = nodeKeys.maxTokenKey().getBytes(UTF_8);
+        this.quarantineNonceKey = nodeKeys.quarantineNonceKey().getBytes(UTF_8);
     }
 
     /**
@@ -72,63 +72,63 @@ final class Scripts {
     void load(NodeConnection connection) {
         if (set.external()) {
             connection.call(
-                    new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(External.TEXT));
+                    new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(ExternalNodeScript.SOURCE));
         } else if (!set.functions()) {
             for (Script script : Script.values()) {
                 connection.write(
-                        new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(script.text));
+                        new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(script.source));
             }
-            connection.expect(Script.values().length);
+            connection.awaitSuccessfulReplies(Script.values().length);
         }
     }
 
     /**
      * Starts the command that calls a script.
      *
-     * @param whole whether to send the script's source instead of its SHA-1, for a node that has lost its script cache
+     * @param sendSource whether to send the script's source instead of its SHA-1, for a node that has lost its script cache
      */
-    private CommandArguments call(Script script, boolean whole, int keys) {
+    private CommandArguments startScriptCall(Script script, boolean sendSource, int keys) {
         if (set.functions()) {
-            return new CommandArguments(Command.FCALL).add(Functions.of(script)).add(keys);
+            return new CommandArguments(Command.FCALL).add(Functions.functionName(script)).add(keys);
         }
-        byte[] text = set.external() ? External.TEXT : script.text;
-        byte[] sha = set.external() ? External.SHA : script.sha;
-        return new CommandArguments(whole ? Command.EVAL : Command.EVALSHA)
-                .add(whole ? text : sha)
+        byte[] text = set.external() ? ExternalNodeScript.SOURCE : script.source;
+        byte[] sha = set.external() ? ExternalNodeScript.SHA : script.sha;
+        return new CommandArguments(sendSource ? Command.EVAL : Command.EVALSHA)
+                .add(sendSource ? text : sha)
                 .add(keys);
     }
 
-    private CommandArguments step(Script script, CommandArguments command) {
-        return set.external() ? command.add(script.title()) : command;
+    private CommandArguments appendStepIfExternal(Script script, CommandArguments command) {
+        return set.external() ? command.add(script.scriptName()) : command;
     }
 
     /** Encodes a request about the node itself: a status request, an admission or a readmission. */
-    CommandArguments onNode(Request request, boolean whole) {
+    CommandArguments encodeNodeRequest(Request request, boolean sendSource) {
         return switch (request) {
             case Request.Status(var nonce) ->
-                step(Script.STATUS, onNode(Script.STATUS, whole).add(nonce));
-            case Request.Readmit(var generation, var most) ->
-                step(
+                appendStepIfExternal(Script.STATUS, encodeNodeRequest(Script.STATUS, sendSource).add(nonce));
+            case Request.Readmit(var generation, var maxToken) ->
+                appendStepIfExternal(
                         Script.READMIT,
-                        onNode(Script.READMIT, whole).add(generation).add(most));
-            case Request.Admit admit -> step(Script.ADMIT, admit(admit, whole));
+                        encodeNodeRequest(Script.READMIT, sendSource).add(generation).add(maxToken));
+            case Request.Admit admit -> appendStepIfExternal(Script.ADMIT, encodeAdmission(admit, sendSource));
             case Request.OnLock _ -> throw new IllegalArgumentException("not on the node itself: " + request);
         };
     }
 
-    private CommandArguments admit(Request.Admit admit, boolean whole) {
-        return onNode(Script.ADMIT, whole)
+    private CommandArguments encodeAdmission(Request.Admit admit, boolean sendSource) {
+        return encodeNodeRequest(Script.ADMIT, sendSource)
                 .add(admit.run())
                 .add(admit.nonce())
-                .add(digits(admit.floor()))
+                .add(formatToken(admit.floor()))
                 .add(admit.longestLeaseMillis())
                 // A node that has lost its marker cannot report that it is durable, so also use the set's setting.
                 .add(admit.durable() || set.durable() ? ONE : ZERO);
     }
 
     /** Encodes a probe of an external node. */
-    CommandArguments look(Look look, boolean whole) {
-        return onNode(Script.STATUS, whole)
+    CommandArguments encodeProbe(Look look, boolean sendSource) {
+        return encodeNodeRequest(Script.STATUS, sendSource)
                 .add(look.nonce())
                 .add(String.join(",", look.reached()))
                 .add(look.inUseMillis())
@@ -138,38 +138,38 @@ final class Scripts {
     }
 
     /** Encodes a membership change on an external node. */
-    CommandArguments change(Change change, boolean whole) {
+    CommandArguments encodeMembershipChange(Change change, boolean sendSource) {
         return switch (change) {
             case Change.Enter(var place, var expected, var member) ->
-                onNode(Script.STATUS, whole)
+                encodeNodeRequest(Script.STATUS, sendSource)
                         .add(place)
-                        .add(text(expected))
-                        .add(text(member))
+                        .add(toText(expected))
+                        .add(toText(member))
                         .add("enter");
             case Change.Admit(var admit, var expected, var inherited) ->
-                admit(admit, whole).add(text(expected)).add(text(inherited)).add("admit");
+                encodeAdmission(admit, sendSource).add(toText(expected)).add(toText(inherited)).add("admit");
             case Change.Expel(var generation) ->
-                onNode(Script.STATUS, whole).add(generation).add("expel");
+                encodeNodeRequest(Script.STATUS, sendSource).add(generation).add("expel");
         };
     }
 
-    private static String text(Members members) {
-        return members.places().stream().map(Scripts::text).collect(Collectors.joining(","));
+    private static String toText(Members members) {
+        return members.places().stream().map(Scripts::toText).collect(Collectors.joining(","));
     }
 
-    private static String text(Members.Member member) {
+    private static String toText(Members.Member member) {
         return member.turn() + "." + member.generation();
     }
 
-    private CommandArguments onNode(Script script, boolean whole) {
-        return call(script, whole, 3).add(node).add(max).add(watch).add(id);
+    private CommandArguments encodeNodeRequest(Script script, boolean sendSource) {
+        return startScriptCall(script, sendSource, 3).add(admissionMarkerKey).add(maxTokenKey).add(quarantineNonceKey).add(nodeId);
     }
 
     /**
-     * Whether a node that is out of memory still executes the requests that {@link #onFullNode(Request)} returns. Only
+     * Whether a node that is out of memory still executes the requests that {@link #reduceForFullNode(Request)} returns. Only
      * functions can run on such a node.
      */
-    boolean serveFullNodes() {
+    boolean supportsFullNodes() {
         return set.functions();
     }
 
@@ -177,7 +177,7 @@ final class Scripts {
      * Reduces a request to the form that a node can execute while it is out of memory. Returns empty if the request may
      * need memory.
      */
-    static Optional<Request> onFullNode(Request request) {
+    static Optional<Request> reduceForFullNode(Request request) {
         return switch (request) {
             case Request.Renew _, Request.Commit _, Request.Keep _ -> Optional.of(request);
             case Request.Release release -> Optional.of(release.withoutSuccessor());
@@ -194,35 +194,35 @@ final class Scripts {
     /**
      * Encodes a batch of lock requests as one command.
      *
-     * @param memory the memory mode. With {@code FULL}, all requests must come from {@link #onFullNode(Request)}
+     * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #reduceForFullNode(Request)}
      */
-    CommandArguments onLocks(List<Request.OnLock> requests, Marker marker, boolean whole, Functions.Memory memory) {
+    CommandArguments encodeLockRequests(List<Request.OnLock> requests, AdmissionMarker marker, boolean sendSource, Functions.MemoryMode memoryMode) {
         int keys = 2;
         for (Request.OnLock request : requests) {
-            keys += concernsWaiters(request) ? 2 : 1;
+            keys += usesWaitQueue(request) ? 2 : 1;
         }
-        CommandArguments command = memory != Functions.Memory.FREE
+        CommandArguments command = memoryMode != Functions.MemoryMode.NORMAL
                 ? new CommandArguments(Command.FCALL)
-                        .add(Functions.onLocks(memory))
+                        .add(Functions.lockFunctionName(memoryMode))
                         .add(keys)
-                : call(Script.LOCK, whole, keys);
-        command.add(marker.isOfLoss() ? watch : node).add(max);
+                : startScriptCall(Script.LOCK, sendSource, keys);
+        command.add(marker.isForQuarantine() ? quarantineNonceKey : admissionMarkerKey).add(maxTokenKey);
         for (Request.OnLock request : requests) {
-            command.add(layout.entry(request.lock()));
-            if (concernsWaiters(request)) {
-                command.add(layout.waiters(request.lock()));
+            command.add(nodeKeys.entryKey(request.lock()));
+            if (usesWaitQueue(request)) {
+                command.add(nodeKeys.waitQueueKey(request.lock()));
             }
         }
-        command.add(marker.text()).add(marker.floor());
+        command.add(marker.text()).add(marker.tokenFloor());
         for (Request.OnLock request : requests) {
-            arguments(request, command);
+            appendArguments(request, command);
         }
-        return step(Script.LOCK, command);
+        return appendStepIfExternal(Script.LOCK, command);
     }
 
-    private static boolean concernsWaiters(Request.OnLock request) {
+    private static boolean usesWaitQueue(Request.OnLock request) {
         return switch (request) {
-            case Request.Acquire acquire -> isOfWaiterOrWitness(acquire);
+            case Request.Acquire acquire -> hasWaiterOrWitness(acquire);
             case Request.Observe observe -> !observe.waiter().isEmpty();
             case Request.Withdraw _, Request.Enlist _ -> true;
             case Request.Release release -> !release.successor().isEmpty();
@@ -230,29 +230,29 @@ final class Scripts {
         };
     }
 
-    private static boolean isOfWaiterOrWitness(Request.Acquire acquire) {
+    private static boolean hasWaiterOrWitness(Request.Acquire acquire) {
         return !acquire.waiter().isEmpty() || !acquire.witness().attempt().isEmpty();
     }
 
-    private static void arguments(Request.OnLock request, CommandArguments command) {
+    private static void appendArguments(Request.OnLock request, CommandArguments command) {
         switch (request) {
             case Request.Acquire acquire -> {
-                boolean plain = !isOfWaiterOrWitness(acquire);
+                boolean plain = !hasWaiterOrWitness(acquire);
                 command.add(plain ? ACQUIRE : ACQUIRE_AFTER_WAIT)
-                        .add(entry(acquire))
+                        .add(proposedEntry(acquire))
                         .add(acquire.keepMillis());
                 if (!plain) {
-                    witness(command, acquire.witness()).add(acquire.waiter());
+                    appendWitness(command, acquire.witness()).add(acquire.waiter());
                 }
             }
             case Request.Renew renew ->
-                witness(
+                appendWitness(
                         command.add(RENEW)
                                 .add(renew.attempt())
                                 .add(renew.operation())
                                 .add(renew.leaseMillis())
                                 .add(renew.keepMillis())
-                                .add(digits(renew.token())),
+                                .add(formatToken(renew.token())),
                         renew.witness());
             case Request.Commit commit ->
                 command.add(COMMIT)
@@ -260,20 +260,20 @@ final class Scripts {
                         .add(commit.operation())
                         .add(commit.leaseMillis())
                         .add(commit.keepMillis())
-                        .add(digits(commit.token()));
+                        .add(formatToken(commit.token()));
             case Request.Release release -> {
                 boolean named = !release.successor().isEmpty();
                 if (release.departure() == Departure.IN_ORDER && !named) {
                     command.add(RELEASE_IN_ORDER)
                             .add(release.attempt() + ' ')
                             .add(release.keepMillis())
-                            .add(digits(release.token()));
+                            .add(formatToken(release.token()));
                 } else {
                     command.add(named ? RELEASE_TO_SUCCESSOR : RELEASE)
                             .add(release.attempt())
                             .add(release.keepMillis())
-                            .add(digits(release.token()))
-                            .add(mark(release.departure()));
+                            .add(formatToken(release.token()))
+                            .add(dirtyFlag(release.departure()));
                 }
                 if (named) {
                     command.add(release.operation()).add(release.successor()).add(release.reserveMillis());
@@ -284,7 +284,7 @@ final class Scripts {
                         .add(keep.attempt())
                         .add(keep.until())
                         .add(keep.millis())
-                        .add(digits(keep.token()));
+                        .add(formatToken(keep.token()));
             case Request.Observe observe -> {
                 if (observe.waiter().isEmpty()) {
                     command.add(READ).add("-");
@@ -302,7 +302,7 @@ final class Scripts {
      * Encodes a departure as the entry's dirty flag, which says whether the last holder vanished. A dash keeps the
      * current flag.
      */
-    private static byte[] mark(Departure departure) {
+    private static byte[] dirtyFlag(Departure departure) {
         return switch (departure) {
             case IN_ORDER -> ZERO;
             case VANISHED -> ONE;
@@ -314,8 +314,8 @@ final class Scripts {
      * Builds the entry that the node stores for an acquisition, provided that the proposed token is large enough and
      * that the last holder released the lock gracefully.
      */
-    private static String entry(Request.Acquire acquire) {
-        return digits(acquire.hint())
+    private static String proposedEntry(Request.Acquire acquire) {
+        return formatToken(acquire.hint())
                 + ' '
                 + acquire.attempt()
                 + ' '
@@ -326,7 +326,7 @@ final class Scripts {
                 + acquire.attempt();
     }
 
-    private static CommandArguments witness(CommandArguments command, Request.Witness witness) {
+    private static CommandArguments appendWitness(CommandArguments command, Request.Witness witness) {
         return command.add(witness.attempt()).add(witness.operation()).add(witness.millis());
     }
 
@@ -334,12 +334,12 @@ final class Scripts {
      * Formats a fencing token with 16 digits, because the scripts compare tokens as text. A larger number is capped at
      * the largest one with 16 digits, which the scripts refuse as a proposal, like every number from 2^52 on.
      */
-    static String digits(long number) {
-        String digits = Long.toString(Math.min(number, LARGEST));
-        return ZEROS.substring(digits.length()) + digits;
+    static String formatToken(long number) {
+        String digits = Long.toString(Math.min(number, MAX_16_DIGIT_NUMBER));
+        return ZERO_PADDING.substring(digits.length()) + digits;
     }
 
-    static byte[] sha(byte[] text) {
+    static byte[] sha1Hex(byte[] text) {
         try {
             byte[] digest = MessageDigest.getInstance("SHA-1").digest(text);
             return HexFormat.of().formatHex(digest).getBytes(US_ASCII);
@@ -359,10 +359,10 @@ final class Scripts {
         READMIT,
         ADMIT;
 
-        final byte[] text = resource(title() + ".lua");
-        private final byte[] sha = sha(text);
+        final byte[] source = readScript(scriptName() + ".lua");
+        private final byte[] sha = sha1Hex(source);
 
-        String title() {
+        String scriptName() {
             return name().toLowerCase(Locale.ROOT);
         }
 
@@ -372,8 +372,8 @@ final class Scripts {
         static String asLocalFunctions() {
             StringBuilder all = new StringBuilder();
             for (Script script : values()) {
-                all.append("local function ").append(script.title()).append("(KEYS, ARGV)\n");
-                all.append(new String(script.text, UTF_8)).append("\nend\n");
+                all.append("local function ").append(script.scriptName()).append("(KEYS, ARGV)\n");
+                all.append(new String(script.source, UTF_8)).append("\nend\n");
             }
             return all.toString();
         }
@@ -382,17 +382,17 @@ final class Scripts {
     /**
      * The single script for external nodes, which contains all other scripts. Its last argument names the step to run.
      */
-    private static final class External {
-        static final byte[] TEXT =
-                (Script.asLocalFunctions() + new String(resource("external.lua"), UTF_8)).getBytes(UTF_8);
-        static final byte[] SHA = sha(TEXT);
+    private static final class ExternalNodeScript {
+        static final byte[] SOURCE =
+                (Script.asLocalFunctions() + new String(readScript("external.lua"), UTF_8)).getBytes(UTF_8);
+        static final byte[] SHA = sha1Hex(SOURCE);
     }
 
     /**
      * Loads a script from the jar, and strips its indentation and comment lines, because one Secret has to hold the
      * scripts of all versions. Line numbers are preserved, because Redis reports them in errors.
      */
-    static byte[] resource(String name) {
+    static byte[] readScript(String name) {
         try (InputStream in = Scripts.class.getResourceAsStream("lua/" + name)) {
             if (in == null) {
                 throw new IllegalStateException("missing from the jar: " + name);

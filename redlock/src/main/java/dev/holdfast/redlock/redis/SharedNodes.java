@@ -4,7 +4,7 @@ import static dev.holdfast.redlock.redis.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.redis.Handshake.Marker;
+import dev.holdfast.redlock.redis.Handshake.AdmissionMarker;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -40,19 +40,19 @@ public final class SharedNodes {
      * The number of keys per batch. A Redis node sends this many markers, or scans this many keys, in less than a
      * millisecond.
      */
-    private static final int BATCH = 500;
+    private static final int BATCH_SIZE = 500;
 
     /**
      * The end offset for reading an admission marker with GETRANGE. No real marker is longer. The read is limited
      * because a set's own user can write a value that exceeds the maximum reply size.
      */
-    private static final String END_OF_MARKER = "1023";
+    private static final String MARKER_READ_END_OFFSET = "1023";
 
     /**
      * The delay between two Redis nodes' removal of a password. A client reconnects within this time, and the delays of
      * nine nodes fit into the timeout of a call.
      */
-    private static final Duration RECONNECT = Duration.ofMillis(1500);
+    private static final Duration PASSWORD_REMOVAL_STAGGER = Duration.ofMillis(1500);
 
     private final NodeSet nodes;
     private final Optional<NodeResolver> resolver;
@@ -122,11 +122,11 @@ public final class SharedNodes {
         record Failed<T>(String reason) implements Outcome<T> {}
     }
 
-    static <T> List<Outcome<T>> outcomes(NodeSet set, Optional<NodeResolver> resolver, NodeCalls.OnNode<T> work) {
-        return NodeCalls.onEach(
+    static <T> List<Outcome<T>> callEachNode(NodeSet set, Optional<NodeResolver> resolver, NodeCalls.NodeOperation<T> work) {
+        return NodeCalls.callEachNode(
                 set,
                 resolver,
-                (node, connection) -> new Outcome.Done<>(work.on(node, connection)),
+                (node, connection) -> new Outcome.Done<>(work.run(node, connection)),
                 (_, reason) -> new Outcome.Failed<>(reason));
     }
 
@@ -141,7 +141,7 @@ public final class SharedNodes {
         long floor = new SystemEnvironment().wallMicros();
         Map<String, Integer> votes = new HashMap<>();
         for (Outcome<Set<String>> outcome :
-                outcomes(nodes, resolver, (node, connection) -> admit(uids, node, connection, floor))) {
+                callEachNode(nodes, resolver, (node, connection) -> admit(uids, node, connection, floor))) {
             if (outcome instanceof Outcome.Done(var admitted)) {
                 admitted.forEach(uid -> votes.merge(uid, 1, Integer::sum));
             }
@@ -157,8 +157,8 @@ public final class SharedNodes {
                     nodes.name(), uid, nodes.nodes(), nodes.maxLease(), nodes.durable(), true, nodes.security());
             Handshake handshake = new Handshake(set, node);
             List<?> answer =
-                    handshake.ask(connection, NodeSetAdmin.admitRequest(set, handshake.status(connection), floor));
-            if (Replies.text(answer, 0).equals("1")) {
+                    handshake.sendNodeRequest(connection, NodeSetAdmin.admitRequest(set, handshake.checkAndReadStatus(connection), floor));
+            if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }
         }
@@ -176,16 +176,16 @@ public final class SharedNodes {
      * @return for each node, the number of users that were removed
      */
     public List<Outcome<Integer>> configure(byte[] functions, Collection<NodeUser> users, int maxClients) {
-        List<String> libraries = Functions.libraries(functions);
+        List<String> libraries = Functions.parseLibraries(functions);
         nodes.security().credentials().get().ifPresent(own -> {
             if (users.stream().noneMatch(user -> user.name().equals(own.user()))) {
                 throw new IllegalArgumentException("the users lack " + own.user() + ", which configures the nodes");
             }
         });
-        return outcomes(nodes, resolver, (node, connection) -> {
+        return callEachNode(nodes, resolver, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, node, connection);
-            Functions.load(connection, libraries); // Last, because this fails on a node that is out of memory.
+            Functions.loadMissingLibraries(connection, libraries); // Last, because this fails on a node that is out of memory.
             return removed;
         });
     }
@@ -196,9 +196,9 @@ public final class SharedNodes {
      * compare them would block it for as long in a single command.
      */
     private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
-        Set<String> losing = losingPassword(wanted, connection);
+        Set<String> losing = findUsersLosingPassword(wanted, connection);
         if (!losing.isEmpty()) {
-            awaitTurn(node);
+            staggerByNodeIndex(node);
         }
         Set<String> unwanted = new HashSet<>();
         for (Object name : (List<?>) connection.call(command(Command.ACL, "USERS"))) {
@@ -207,7 +207,7 @@ public final class SharedNodes {
         for (NodeUser user : wanted) {
             unwanted.remove(user.name());
             CommandArguments command = command(Command.ACL, "SETUSER", user.name(), "reset");
-            List.of(user.rules().split(" ", -1)).forEach(command::add);
+            List.of(user.aclRules().split(" ", -1)).forEach(command::add);
             connection.write(command);
             if (losing.contains(user.name())) {
                 // Close the user's connections, because Redis keeps those that were authenticated with the old
@@ -218,13 +218,13 @@ public final class SharedNodes {
         unwanted.remove("default");
         connection.write(command(Command.ACL, "SETUSER", "default", "off"));
         unwanted.forEach(name -> connection.write(command(Command.ACL, "DELUSER", name)));
-        connection.expect(wanted.size() + losing.size() + 1 + unwanted.size());
+        connection.awaitSuccessfulReplies(wanted.size() + losing.size() + 1 + unwanted.size());
         return unwanted.size();
     }
 
-    private static void awaitTurn(int node) {
+    private static void staggerByNodeIndex(int node) {
         try {
-            Thread.sleep(RECONNECT.multipliedBy(node));
+            Thread.sleep(PASSWORD_REMOVAL_STAGGER.multipliedBy(node));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted before a password was removed", e);
@@ -232,7 +232,7 @@ public final class SharedNodes {
     }
 
     /** Returns the users for which the node still accepts a password that is to be removed. */
-    private static Set<String> losingPassword(Collection<NodeUser> wanted, NodeConnection connection) {
+    private static Set<String> findUsersLosingPassword(Collection<NodeUser> wanted, NodeConnection connection) {
         wanted.forEach(user -> connection.write(command(Command.ACL, "GETUSER", user.name())));
         Set<String> losing = new HashSet<>();
         for (NodeUser user : wanted) {
@@ -250,17 +250,17 @@ public final class SharedNodes {
      */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
-        return outcomes(nodes, resolver, (node, connection) -> {
-            String runId = Handshake.parse(connection.info()).getOrDefault("run_id", "");
+        return callEachNode(nodes, resolver, (node, connection) -> {
+            String runId = Handshake.parseInfo(connection.info()).getOrDefault("run_id", "");
             Set<String> voting = new HashSet<>();
-            for (int from = 0; from < all.size(); from += BATCH) {
-                List<String> some = all.subList(from, Math.min(from + BATCH, all.size()));
+            for (int from = 0; from < all.size(); from += BATCH_SIZE) {
+                List<String> some = all.subList(from, Math.min(from + BATCH_SIZE, all.size()));
                 some.forEach(uid ->
-                        connection.write(command(Command.GETRANGE, new NodeKeys(uid).marker(), "0", END_OF_MARKER)));
+                        connection.write(command(Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MARKER_READ_END_OFFSET)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker
-                            && votes(new String(marker, UTF_8), some.get(i) + "/" + node, runId)) {
+                            && isVotingMarker(new String(marker, UTF_8), some.get(i) + "/" + node, runId)) {
                         voting.add(some.get(i));
                     }
                 }
@@ -273,10 +273,10 @@ public final class SharedNodes {
      * Whether the marker admits this server process under this node id. A malformed marker counts as false, because a
      * set's own user can write any text there, and that must not affect other sets.
      */
-    private static boolean votes(String marker, String id, String runId) {
+    private static boolean isVotingMarker(String marker, String id, String runId) {
         try {
-            Marker parsed = Marker.parse(marker);
-            return parsed.id().equals(id) && parsed.boot().equals(runId);
+            AdmissionMarker parsed = AdmissionMarker.parse(marker);
+            return parsed.nodeId().equals(id) && parsed.runId().equals(runId);
         } catch (IllegalArgumentException _) {
             return false;
         }
@@ -287,12 +287,12 @@ public final class SharedNodes {
      * is at most half a round trip.
      */
     public List<Outcome<Duration>> clockOffsets(Supplier<Instant> wallClock) {
-        return outcomes(nodes, resolver, (_, connection) -> {
+        return callEachNode(nodes, resolver, (_, connection) -> {
             Instant sent = wallClock.get();
             List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
             Instant own = sent.plus(Duration.between(sent, wallClock.get()).dividedBy(2));
-            long micros = Long.parseLong(Replies.text(time, 1));
-            return Duration.between(own, Instant.ofEpochSecond(Long.parseLong(Replies.text(time, 0)), micros * 1000));
+            long micros = Long.parseLong(Replies.stringAt(time, 1));
+            return Duration.between(own, Instant.ofEpochSecond(Long.parseLong(Replies.stringAt(time, 0)), micros * 1000));
         });
     }
 
@@ -301,8 +301,8 @@ public final class SharedNodes {
      * never decreases. The operator uses it to detect that the API server was restored from a backup.
      */
     public List<Outcome<Long>> raiseVersion(long version) {
-        String key = nodes.keys().version();
-        return outcomes(nodes, resolver, (_, connection) -> {
+        String key = nodes.keys().versionKey();
+        return callEachNode(nodes, resolver, (_, connection) -> {
             connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
             return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();
         });
@@ -310,11 +310,11 @@ public final class SharedNodes {
 
     /** Returns the number of client connections of each Redis node. */
     public List<Outcome<Integer>> connections() {
-        return outcomes(
+        return callEachNode(
                 nodes,
                 resolver,
                 (_, connection) ->
-                        Integer.parseInt(Handshake.parse(connection.info()).getOrDefault("connected_clients", "0")));
+                        Integer.parseInt(Handshake.parseInfo(connection.info()).getOrDefault("connected_clients", "0")));
     }
 
     /**
@@ -324,13 +324,13 @@ public final class SharedNodes {
      * @return for each node, the number of keys that were deleted
      */
     public List<Outcome<Long>> delete(String uid) {
-        return outcomes(nodes, resolver, (_, connection) -> {
+        return callEachNode(nodes, resolver, (_, connection) -> {
             long deleted = 0;
             String cursor = "0";
             do {
                 List<?> step = (List<?>) connection.call(command(
-                        Command.SCAN, cursor, "MATCH", new NodeKeys(uid).all(), "COUNT", Integer.toString(BATCH)));
-                cursor = Replies.text(step, 0);
+                        Command.SCAN, cursor, "MATCH", new NodeKeys(uid).allKeysGlob(), "COUNT", Integer.toString(BATCH_SIZE)));
+                cursor = Replies.stringAt(step, 0);
                 List<?> keys = (List<?>) step.get(1);
                 if (!keys.isEmpty()) {
                     CommandArguments command = new CommandArguments(Command.UNLINK);

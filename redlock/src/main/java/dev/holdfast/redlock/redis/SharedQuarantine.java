@@ -34,29 +34,29 @@ import redis.clients.jedis.exceptions.JedisDataException;
 public final class SharedQuarantine implements AutoCloseable {
 
     /** How long after the last call of {@link #watch} all engines and connections are closed. */
-    private static final long LINGER = Duration.ofMinutes(2).toNanos();
+    private static final long IDLE_TIMEOUT_NANOS = Duration.ofMinutes(2).toNanos();
 
     /**
      * How long no new connection to a Redis node is attempted after a failed one. Otherwise each set would wait for its
      * own attempt.
      */
-    private static final long PAUSE = Duration.ofSeconds(1).toNanos();
+    private static final long RECONNECT_BACKOFF_NANOS = Duration.ofSeconds(1).toNanos();
 
     private final NodeSet nodes;
-    private final SharedNodes shared;
+    private final SharedNodes sharedNodes;
     private final Environment environment = new SystemEnvironment();
-    private final List<Server> servers;
-    private final Map<String, Redlock> engines = new HashMap<>();
+    private final List<SharedConnection> nodeConnections;
+    private final Map<String, Redlock> enginesByUid = new HashMap<>();
     private final IntConsumer onClockRecoveries;
     /** The number of the open engines' clock recoveries that have already been reported. */
     private int reportedRecoveries;
 
-    private Environment.Timer end = () -> {};
+    private Environment.Timer idleTimer = () -> {};
     /**
      * Whether sets are being watched. It is already false while the engines close, so that their last requests do not
      * reconnect.
      */
-    private volatile boolean watching;
+    private volatile boolean isWatching;
 
     /**
      * Creates an idle instance for the given nodes.
@@ -87,9 +87,9 @@ public final class SharedQuarantine implements AutoCloseable {
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
         this.onClockRecoveries = onClockRecoveries;
-        this.shared = new SharedNodes(nodes, resolver);
-        this.servers =
-                IntStream.range(0, nodes.nodes().size()).mapToObj(Server::new).toList();
+        this.sharedNodes = new SharedNodes(nodes, resolver);
+        this.nodeConnections =
+                IntStream.range(0, nodes.nodes().size()).mapToObj(SharedConnection::new).toList();
     }
 
     /**
@@ -107,13 +107,13 @@ public final class SharedQuarantine implements AutoCloseable {
      * @return each set's {@link Redlock#quorumExpectedAt}, if it has one, by uid
      */
     public synchronized Map<String, Instant> watch(Set<String> uids, Function<String, Optional<EarlyAdmission>> early) {
-        end.cancel();
-        end = environment.after(LINGER, this::close);
-        watching = true;
+        idleTimer.cancel();
+        idleTimer = environment.after(IDLE_TIMEOUT_NANOS, this::close);
+        isWatching = true;
         closeEnginesExcept(uids);
         Map<String, Instant> expected = new HashMap<>();
         for (String uid : uids) {
-            engines.computeIfAbsent(uid, _ -> open(uid, early.apply(uid)))
+            enginesByUid.computeIfAbsent(uid, _ -> startEngine(uid, early.apply(uid)))
                     .quorumExpectedAt()
                     .ifPresent(at -> expected.put(uid, at));
         }
@@ -127,7 +127,7 @@ public final class SharedQuarantine implements AutoCloseable {
     private void closeEnginesExcept(Set<String> uids) {
         int total = 0;
         int ofOpenEngines = 0;
-        for (var entry : engines.entrySet()) {
+        for (var entry : enginesByUid.entrySet()) {
             int recoveries = entry.getValue().nodeStatus().stream()
                     .mapToInt(NodeStatus::recoveredByClock)
                     .sum();
@@ -138,7 +138,7 @@ public final class SharedQuarantine implements AutoCloseable {
                 entry.getValue().close();
             }
         }
-        engines.keySet().retainAll(uids);
+        enginesByUid.keySet().retainAll(uids);
         onClockRecoveries.accept(total - reportedRecoveries);
         reportedRecoveries = ofOpenEngines;
     }
@@ -148,17 +148,17 @@ public final class SharedQuarantine implements AutoCloseable {
      * out.
      */
     public boolean isIdle() {
-        return !watching;
+        return !isWatching;
     }
 
-    private Redlock open(String uid, Optional<EarlyAdmission> early) {
-        NodeSet set = shared.set(uid);
+    private Redlock startEngine(String uid, Optional<EarlyAdmission> early) {
+        NodeSet set = sharedNodes.set(uid);
         if (set.external()) { // Probes of external nodes need their own connections.
-            return set.open(shared.resolver(), "operator", environment, RedlockObserver.NONE)
+            return set.open(sharedNodes.resolver(), "operator", environment, RedlockObserver.NONE)
                     .start();
         }
-        List<LockNode> members = servers.stream()
-                .<LockNode>map(server -> new Member(server, new Scripts(set, server.node)))
+        List<LockNode> members = nodeConnections.stream()
+                .<LockNode>map(sharedConnection -> new SharedLockNode(sharedConnection, new Scripts(set, sharedConnection.nodeIndex)))
                 .toList();
         Redlock engine = new Redlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE);
         early.ifPresent(engine::admitEarly);
@@ -167,17 +167,17 @@ public final class SharedQuarantine implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        watching = false;
-        end.cancel();
+        isWatching = false;
+        idleTimer.cancel();
         closeEnginesExcept(Set.of());
-        servers.forEach(Server::disconnect);
+        nodeConnections.forEach(SharedConnection::disconnect);
     }
 
     /**
      * The {@link LockNode} through which one set's engine uses the shared connection to a Redis node. It supports no
      * lock requests, because that engine acquires no locks.
      */
-    private record Member(Server server, Scripts scripts) implements LockNode {
+    private record SharedLockNode(SharedConnection server, Scripts scripts) implements LockNode {
 
         @Override
         public String address() {
@@ -186,7 +186,7 @@ public final class SharedQuarantine implements AutoCloseable {
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(server.ask(scripts, request)));
+            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(server.send(scripts, request)));
         }
 
         @Override
@@ -205,30 +205,30 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /** The connection to one Redis node, which the engines of all sets share. It carries one request at a time. */
-    private final class Server {
+    private final class SharedConnection {
 
-        private final int node;
+        private final int nodeIndex;
         private @Nullable NodeConnection connection;
-        private String failure = "";
-        private Tick failedAt = environment.now();
+        private String connectFailureReason = "";
+        private Tick connectFailedAt = environment.now();
 
-        Server(int node) {
-            this.node = node;
+        SharedConnection(int node) {
+            this.nodeIndex = node;
         }
 
-        synchronized Reply ask(Scripts scripts, Request request) {
-            if (!watching) {
+        synchronized Reply send(Scripts scripts, Request request) {
+            if (!isWatching) {
                 return new Reply.Unreachable("closed");
             }
-            if (!failure.isEmpty() && environment.now().mostSince(failedAt) < PAUSE) {
-                return new Reply.Unreachable(failure);
+            if (!connectFailureReason.isEmpty() && environment.now().mostSince(connectFailedAt) < RECONNECT_BACKOFF_NANOS) {
+                return new Reply.Unreachable(connectFailureReason);
             }
             Object answer;
             boolean isConnected = false;
             try {
                 NodeConnection open = connect();
                 isConnected = true;
-                answer = open.call(scripts.onNode(request, false));
+                answer = open.call(scripts.encodeNodeRequest(request, false));
             } catch (JedisDataException e) {
                 if (Failures.isNoScript(e)) {
                     disconnect(); // The handshake of the next connection reloads the scripts.
@@ -239,13 +239,13 @@ public final class SharedQuarantine implements AutoCloseable {
                 // Back off only if connecting has failed. One set's values can make a reply too large, so only the next
                 // connection shows whether the node itself is down.
                 if (!isConnected) {
-                    failure = Failures.describe(e);
-                    failedAt = environment.now();
+                    connectFailureReason = Failures.describe(e);
+                    connectFailedAt = environment.now();
                 }
                 return new Reply.Unreachable(Failures.describe(e));
             }
             try {
-                return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.done(request);
+                return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.successReplyFor(request);
             } catch (RuntimeException e) {
                 // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
                 // node's fault, and other sets must keep working.
@@ -256,11 +256,11 @@ public final class SharedQuarantine implements AutoCloseable {
         private NodeConnection connect() {
             NodeConnection open = connection;
             if (open == null) {
-                Handshake handshake = new Handshake(shared.set(nodes.uid()), node);
-                open = handshake.open(shared.resolver());
+                Handshake handshake = new Handshake(sharedNodes.set(nodes.uid()), nodeIndex);
+                open = handshake.open(sharedNodes.resolver());
                 connection = open;
-                handshake.status(open);
-                failure = "";
+                handshake.checkAndReadStatus(open);
+                connectFailureReason = "";
             }
             return open;
         }
@@ -274,7 +274,7 @@ public final class SharedQuarantine implements AutoCloseable {
 
         @Override
         public String toString() {
-            return nodes.nodes().get(node).toString();
+            return nodes.nodes().get(nodeIndex).toString();
         }
     }
 }

@@ -7,25 +7,25 @@ import dev.holdfast.redlock.Tick;
  * than the real time, so no lease validity may depend on it.
  */
 final class Stopwatch {
-    private Tick began;
-    private long skipped;
+    private Tick startedAt;
+    private long excludedNanos;
 
-    Stopwatch(Tick began) {
-        this.began = began;
+    Stopwatch(Tick startedAt) {
+        this.startedAt = startedAt;
     }
 
     void restart(Tick now) {
-        began = now;
-        skipped = 0;
+        startedAt = now;
+        excludedNanos = 0;
     }
 
     /** Excludes the given number of nanoseconds, which have just passed, from the elapsed time. */
-    void skip(long nanos, Tick now) {
-        skipped += Math.min(nanos, elapsed(now));
+    void exclude(long nanos, Tick now) {
+        excludedNanos += Math.min(nanos, elapsedNanos(now));
     }
 
     /** The elapsed time in nanoseconds, without the excluded periods. */
-    long elapsed(Tick now) {
-        return now.mostSince(began) - skipped;
+    long elapsedNanos(Tick now) {
+        return now.mostSince(startedAt) - excludedNanos;
     }
 }

@@ -18,54 +18,54 @@ import redis.clients.jedis.Protocol.Command;
 final class Subscriptions {
 
     private final Map<String, Channel> channels = new HashMap<>();
-    private final BiConsumer<Command, String> send;
-    private final Consumer<Runnable> deliver;
+    private final BiConsumer<Command, String> sendCommand;
+    private final Consumer<Runnable> callbackScheduler;
 
     /** The callbacks of one subscriber. See {@link LockNode#subscribe}. */
-    record Observer(Runnable missed, Consumer<Reply.Observed> onChange) {}
+    record Observer(Runnable onPossiblyMissedChange, Consumer<Reply.Observed> onChange) {}
 
     private static final class Channel {
         private final List<Observer> observers = new ArrayList<>(1);
-        private boolean active;
+        private boolean isConfirmed;
     }
 
     /**
      * Creates an empty set of subscriptions.
      *
-     * @param send sends SUBSCRIBE or UNSUBSCRIBE for a channel, if there is a connection
-     * @param deliver runs an observer's callback after the current task
+     * @param sendCommand sends SUBSCRIBE or UNSUBSCRIBE for a channel, if there is a connection
+     * @param callbackScheduler runs an observer's callback after the current task
      */
-    Subscriptions(BiConsumer<Command, String> send, Consumer<Runnable> deliver) {
-        this.send = send;
-        this.deliver = deliver;
+    Subscriptions(BiConsumer<Command, String> sendCommand, Consumer<Runnable> callbackScheduler) {
+        this.sendCommand = sendCommand;
+        this.callbackScheduler = callbackScheduler;
     }
 
-    void join(String name, Observer observer) {
+    void addObserver(String name, Observer observer) {
         Channel channel = channels.get(name);
         if (channel == null) {
             channel = new Channel();
             channels.put(name, channel);
-            send.accept(Command.SUBSCRIBE, name);
-        } else if (channel.active) {
-            deliver.accept(observer.missed);
+            sendCommand.accept(Command.SUBSCRIBE, name);
+        } else if (channel.isConfirmed) {
+            callbackScheduler.accept(observer.onPossiblyMissedChange);
         }
         channel.observers.add(observer);
     }
 
-    void leave(String name, Observer observer) {
+    void removeObserver(String name, Observer observer) {
         Channel channel = channels.get(name);
         if (channel != null && channel.observers.remove(observer) && channel.observers.isEmpty()) {
             channels.remove(name);
-            send.accept(Command.UNSUBSCRIBE, name);
+            sendCommand.accept(Command.UNSUBSCRIBE, name);
         }
     }
 
     void onConnected() {
-        channels.keySet().forEach(name -> send.accept(Command.SUBSCRIBE, name));
+        channels.keySet().forEach(name -> sendCommand.accept(Command.SUBSCRIBE, name));
     }
 
     void onDisconnected() {
-        channels.values().forEach(channel -> channel.active = false);
+        channels.values().forEach(channel -> channel.isConfirmed = false);
     }
 
     void onMessage(String kind, String name, List<?> message) {
@@ -73,14 +73,14 @@ final class Subscriptions {
         if (channel == null || kind.equals("unsubscribe")) {
             return;
         }
-        boolean begins = kind.equals("subscribe");
-        channel.active |= begins;
+        boolean isConfirmation = kind.equals("subscribe");
+        channel.isConfirmed |= isConfirmation;
         // A message is only a hint. If it cannot be parsed, the observers learn only that something has changed, and
         // poll.
-        Optional<Reply.Observed> change = begins ? Optional.empty() : Replies.change(message);
+        Optional<Reply.Observed> change = isConfirmation ? Optional.empty() : Replies.parseNotification(message);
         for (Observer observer : channel.observers) {
-            deliver.accept(change.<Runnable>map(seen -> () -> observer.onChange.accept(seen))
-                    .orElse(observer.missed));
+            callbackScheduler.accept(change.<Runnable>map(seen -> () -> observer.onChange.accept(seen))
+                    .orElse(observer.onPossiblyMissedChange));
         }
     }
 }

@@ -13,55 +13,55 @@ final class Timeouts {
     /**
      * The base interval at which pending requests are checked for timeouts. A timeout may be noticed this much later.
      */
-    private static final long CHECK_EVERY = 50_000_000;
+    private static final long CHECK_INTERVAL_NANOS = 50_000_000;
 
     /** A second connection is attempted when a node that owes replies has sent nothing for this long. */
-    private static final long SILENCE = 500_000_000;
+    private static final long UNRESPONSIVE_TIMEOUT_NANOS = 500_000_000;
 
     /**
      * The connection is closed when the node has sent nothing for this long, even if no second connection has
      * succeeded.
      */
-    private static final long LONGEST_SILENCE = 5_000_000_000L;
+    private static final long DISCONNECT_TIMEOUT_NANOS = 5_000_000_000L;
 
     /**
      * The maximum factor by which slow replies stretch the other timeouts. Without stretching, a node that is merely
      * overloaded would do all its work in vain, and get the retries on top.
      */
-    private static final int GREATEST_BACKOFF = 8;
+    private static final int MAX_TIMEOUT_FACTOR = 8;
 
     /** The timeouts return to their base values this long after the last slow reply. */
-    private static final long BACKOFF_LASTS = 20_000_000_000L;
+    private static final long TIMEOUT_FACTOR_TTL_NANOS = 20_000_000_000L;
 
     /**
      * The maximum time for which timeouts are deferred while a reply waits for the reader thread. A reader that takes
      * longer may have failed, and a new connection starts another one.
      */
-    private static final long LONGEST_READ_DELAY = 3_000_000_000L;
+    private static final long MAX_READER_DELAY_NANOS = 3_000_000_000L;
 
-    private final Stopwatch silence;
-    private int backoff = 1;
-    private Tick backedOffAt;
+    private final Stopwatch responseWaitStopwatch;
+    private int timeoutFactor = 1;
+    private Tick timeoutFactorSetAt;
 
     Timeouts(Tick now) {
-        this.silence = new Stopwatch(now);
-        this.backedOffAt = now;
+        this.responseWaitStopwatch = new Stopwatch(now);
+        this.timeoutFactorSetAt = now;
     }
 
     /**
      * Restarts the measurement of how long the node has been unresponsive. Call it when the node has sent something, or
      * begins to owe a reply.
      */
-    void restartSilence(Tick now) {
-        silence.restart(now);
+    void restartResponseWait(Tick now) {
+        responseWaitStopwatch.restart(now);
     }
 
     /**
      * The delay until the next timeout check. It grows with the timeouts, because the checks of a slow node would
      * otherwise use much of a small CPU quota.
      */
-    long untilCheck() {
-        return backoff * CHECK_EVERY;
+    long checkIntervalNanos() {
+        return timeoutFactor * CHECK_INTERVAL_NANOS;
     }
 
     /**
@@ -72,12 +72,12 @@ final class Timeouts {
      * @return how long this process was frozen or starved of CPU, which must not count against the node
      */
     long onCheck(Tick setAt, long delay, Tick now) {
-        if (now.leastSince(backedOffAt) >= BACKOFF_LASTS) {
-            backoff = 1;
+        if (now.leastSince(timeoutFactorSetAt) >= TIMEOUT_FACTOR_TTL_NANOS) {
+            timeoutFactor = 1;
         }
         long late = now.mostSince(setAt) - delay;
-        long stalled = late > 2 * CHECK_EVERY ? late : 0;
-        silence.skip(stalled, now);
+        long stalled = late > 2 * CHECK_INTERVAL_NANOS ? late : 0;
+        responseWaitStopwatch.exclude(stalled, now);
         return stalled;
     }
 
@@ -86,35 +86,35 @@ final class Timeouts {
      * timers still run.
      */
     boolean mayWaitForReader(Tick now) {
-        long silent = silence.elapsed(now);
-        return silent > CHECK_EVERY && silent < LONGEST_READ_DELAY;
+        long silent = responseWaitStopwatch.elapsedNanos(now);
+        return silent > CHECK_INTERVAL_NANOS && silent < MAX_READER_DELAY_NANOS;
     }
 
     /**
      * The timeout of a request. It is not stretched while there is no connection, because a node that is down must not
      * delay its callers.
      */
-    long of(Request request, boolean isConnected) {
-        return (isConnected ? backoff : 1) * request.timeout().toNanos();
+    long requestTimeoutNanos(Request request, boolean isConnected) {
+        return (isConnected ? timeoutFactor : 1) * request.timeout().toNanos();
     }
 
-    boolean isSilent(Tick now) {
-        return silence.elapsed(now) >= backoff * SILENCE;
+    boolean isUnresponsive(Tick now) {
+        return responseWaitStopwatch.elapsedNanos(now) >= timeoutFactor * UNRESPONSIVE_TIMEOUT_NANOS;
     }
 
-    boolean isGone(Tick now) {
-        return silence.elapsed(now) >= LONGEST_SILENCE;
+    boolean shouldDisconnect(Tick now) {
+        return responseWaitStopwatch.elapsedNanos(now) >= DISCONNECT_TIMEOUT_NANOS;
     }
 
     /**
      * Records the latency of a reply, in nanoseconds, and stretches the timeouts so that the next reply may take twice
      * as long.
      */
-    void onResponse(long took, Tick now) {
-        int needed = (int) Math.min(Math.ceilDiv(2 * took, SILENCE), GREATEST_BACKOFF);
-        if (needed >= backoff) {
-            backoff = needed;
-            backedOffAt = now;
+    void onResponse(long latencyNanos, Tick now) {
+        int needed = (int) Math.min(Math.ceilDiv(2 * latencyNanos, UNRESPONSIVE_TIMEOUT_NANOS), MAX_TIMEOUT_FACTOR);
+        if (needed >= timeoutFactor) {
+            timeoutFactor = needed;
+            timeoutFactorSetAt = now;
         }
     }
 }

@@ -46,14 +46,14 @@ class ClusterReportTest {
         ClusterReport report = new ClusterReport(
                 "id", Duration.ofSeconds(15), List.of("a1", "?", "c3"), Map.of("y", "2", "x", ""), Duration.ZERO);
 
-        assertThat(report.text(NOW)).isEqualTo("id 1800000000000 15000 a1,?,c3 x= y=2");
+        assertThat(report.toText(NOW)).isEqualTo("id 1800000000000 15000 a1,?,c3 x= y=2");
     }
 
     @Test
     void reportIsReadAsItWasWrittenAlsoWithTheWordsOfLaterVersions() {
         for (int i = 0; i < CASES; i++) {
             ClusterReport report = anyReport();
-            String text = report.text(NOW);
+            String text = report.toText(NOW);
 
             assertThat(ClusterReport.parse(text, NOW)).as(text).contains(report);
             assertThat(ClusterReport.parse(text + ' ' + word("ab1, ", 9), NOW))
@@ -68,7 +68,7 @@ class ClusterReportTest {
             ClusterReport report = anyReport();
             long later = random.nextLong(-2_000_000, 2_000_000);
 
-            assertThat(ClusterReport.parse(report.text(NOW), NOW + later).map(ClusterReport::age))
+            assertThat(ClusterReport.parse(report.toText(NOW), NOW + later).map(ClusterReport::age))
                     .contains(Duration.ofMillis(Math.max(0, report.age().toMillis() + later)));
         }
     }
@@ -77,14 +77,14 @@ class ClusterReportTest {
     void damagedTextIsNoReportOrOneThatCanBeWrittenAgain() {
         int refused = 0;
         for (int i = 0; i < CASES; i++) {
-            StringBuilder text = new StringBuilder(anyReport().text(NOW));
+            StringBuilder text = new StringBuilder(anyReport().toText(NOW));
             int at = random.nextInt(text.length());
             text.replace(at, at + random.nextInt(30), word(" =,-+9999\n\0\u0663\ufffd", 25));
 
             Optional<ClusterReport> read = ClusterReport.parse(text.toString(), NOW);
 
             refused += read.isEmpty() ? 1 : 0;
-            read.ifPresent(report -> assertThat(ClusterReport.parse(report.text(NOW), NOW))
+            read.ifPresent(report -> assertThat(ClusterReport.parse(report.toText(NOW), NOW))
                     .as("%s", text)
                     .contains(report));
         }

@@ -69,7 +69,7 @@ class ClustersOnRedisTest {
     private void awaitPlace(String name) {
         String count =
                 "EVAL \"return string.find(table.concat(redis.call('ZRANGE',KEYS[1],0,-1)),ARGV[1],1,true) and 1 or 0\" 1 "
-                        + fra.keys().waiters("payments") + " " + name;
+                        + fra.keys().waitQueueKey("payments") + " " + name;
         for (int node = 0; node < 3; node++) {
             RedisProcess server = servers.server(node);
             await().atMost(AWAIT_TIMEOUT).until(() -> server.command(count).equals(":1"));
@@ -162,11 +162,11 @@ class ClustersOnRedisTest {
             fails.stand(Standing.FAILING);
             watches.allow(Election.Condition.HEALTHY, false);
             List.of(works, fails, watches).forEach(Election::start);
-            String places = "ZCARD " + fra.keys().waiters("payments");
+            String places = "ZCARD " + fra.keys().waitQueueKey("payments");
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> servers.server(0).command(places).equals(":3"));
             awaitPlace("@payments-0.dub");
-            servers.server(0).command("ZADD " + fra.keys().waiters("payments") + " 1 1000000000000000.p.1@expired.dub");
+            servers.server(0).command("ZADD " + fra.keys().waitQueueKey("payments") + " 1 1000000000000000.p.1@expired.dub");
 
             LockCensus census = census();
 

@@ -70,7 +70,7 @@ class ExternalNodesTest {
 
     private static void awaitMistake(NodeSet set, int node, FailureCause cause, String beginning) {
         await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
-            NodeSetAdmin.Finding found =
+            NodeSetAdmin.NodeInspection found =
                     NodeSetAdmin.inspect(set, Optional.empty()).get(node);
             assertThat(found.status().reason()).startsWith(beginning);
             assertThat(found.status().state()).isNotEqualTo(State.VOTING);
@@ -161,11 +161,11 @@ class ExternalNodesTest {
     @Test
     void oneLookNoticesABalancerThatTakesTurns() throws Exception {
         try (ExternalServers servers = new ExternalServers(1, LEASE);
-                Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
+                ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(servers.set(), 0, new SystemEnvironment())) {
             servers.address(0)
                     .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
 
-            Sight sight = lookout.look(new Look("nonce", true, List.of(Look.NOBODY), 0, "", List.of()));
+            Sight sight = externalNodeProbe.probe(new Look("nonce", true, List.of(Look.NOBODY), 0, "", List.of()));
 
             assertThat(sight.status()).isEqualTo(new Reply.NoVote(Sights.SEVERAL_SERVERS));
         }
@@ -208,7 +208,7 @@ class ExternalNodesTest {
 
     private static boolean isInUse(ExternalServers servers, int node) throws IOException {
         return servers.server(0)
-                .command("EXISTS " + servers.set().keys().all().replace("*", "used:" + node))
+                .command("EXISTS " + servers.set().keys().allKeysGlob().replace("*", "used:" + node))
                 .equals(":1");
     }
 
@@ -259,11 +259,11 @@ class ExternalNodesTest {
             replicate(replica, master);
             awaitMistake(servers.set(), 0, FailureCause.REPLICATION, "it has replicas");
             replica.command("REPLICAOF NO ONE");
-            replica.command("DEL " + servers.set().keys().entry("payments")); // A write that the replica missed.
+            replica.command("DEL " + servers.set().keys().entryKey("payments")); // A write that the replica missed.
             replicate(master, replica);
             master.command("REPLICAOF NO ONE");
 
-            assertThat(master.command("EXISTS " + servers.set().keys().marker()))
+            assertThat(master.command("EXISTS " + servers.set().keys().admissionMarkerKey()))
                     .isEqualTo(":1");
             Redlock next = servers.client("b");
             assertThat(next.acquire(lock, Duration.ZERO)).isInstanceOf(Acquisition.NoQuorum.class);

@@ -44,16 +44,16 @@ class ForgottenConnectionsTest {
 
     @Test
     void onlyOnePollOfAnExternalNodeFails() {
-        try (Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
-            assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
+        try (ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(servers.set(), 0, new SystemEnvironment())) {
+            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.Forgotten.class);
             proxy.blackholeOpenConnections();
-            assertThat(poll(lookout, false)).isInstanceOf(Reply.Unreachable.class);
-            assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
+            assertThat(poll(externalNodeProbe, false)).isInstanceOf(Reply.Unreachable.class);
+            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.Forgotten.class);
         }
     }
 
-    private static Reply poll(Lookout lookout, boolean connects) {
-        return lookout.look(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
+    private static Reply poll(ExternalNodeProbe externalNodeProbe, boolean connects) {
+        return externalNodeProbe.probe(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
                 .status();
     }
 

@@ -15,22 +15,22 @@ class HandshakeTest {
 
     @Test
     void serverModeIsReadFromRedisAndFromValkey() {
-        assertThat(Handshake.objection(Handshake.parse("redis_mode:standalone\r\n" + REST), false))
+        assertThat(Handshake.noVoteReason(Handshake.parseInfo("redis_mode:standalone\r\n" + REST), false))
                 .isEmpty();
-        assertThat(Handshake.objection(
-                        Handshake.parse("server_name:valkey\r\nserver_mode:standalone\r\n" + REST), false))
+        assertThat(Handshake.noVoteReason(
+                        Handshake.parseInfo("server_name:valkey\r\nserver_mode:standalone\r\n" + REST), false))
                 .isEmpty();
-        assertThat(Handshake.objection(Handshake.parse("server_mode:cluster\r\n" + REST), false))
+        assertThat(Handshake.noVoteReason(Handshake.parseInfo("server_mode:cluster\r\n" + REST), false))
                 .hasValue(new Failures.Failure("it runs in cluster mode; use a standalone server"));
-        assertThat(Handshake.objection(Handshake.parse(REST), false)).isPresent();
+        assertThat(Handshake.noVoteReason(Handshake.parseInfo(REST), false)).isPresent();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"role:slave", "connected_slaves:1"})
     void replicationHasItsCause(String line) {
-        var info = Handshake.parse("redis_mode:standalone\r\n" + REST + line);
+        var info = Handshake.parseInfo("redis_mode:standalone\r\n" + REST + line);
 
-        assertThat(Handshake.objection(info, false).flatMap(Failures.Failure::cause))
+        assertThat(Handshake.noVoteReason(info, false).flatMap(Failures.Failure::cause))
                 .hasValue(FailureCause.REPLICATION);
     }
 
@@ -38,10 +38,10 @@ class HandshakeTest {
     @ParameterizedTest
     @ValueSource(strings = {"redis_mode", "role", "connected_slaves", "maxmemory_policy", "run_id"})
     void missingFieldIsNotTakenForAWrongValue(String field) {
-        var info = Handshake.parse("redis_mode:standalone\r\n" + REST);
+        var info = Handshake.parseInfo("redis_mode:standalone\r\n" + REST);
         info.remove(field);
 
-        Optional<String> objection = Handshake.objection(info, false).map(Failures.Failure::reason);
+        Optional<String> objection = Handshake.noVoteReason(info, false).map(Failures.Failure::reason);
 
         assertThat(objection.orElseThrow()).startsWith("its INFO does not report " + field.replace("redis_", ""));
     }

@@ -120,7 +120,7 @@ class InvalidAnswersTest {
     void operatorSeesTheReasonAndDoesNotAdmitTheNode(InvalidResponse answer) {
         String reason = answer == InvalidResponse.NOTHING
                 ? "it closed the connection"
-                : TOO_LARGE.contains(answer) ? "its reply is too large for a Redis node" : Failures.NOT_REDIS;
+                : TOO_LARGE.contains(answer) ? "its reply is too large for a Redis node" : Failures.NOT_REDIS_MESSAGE;
         NodeSet fresh = NodeSet.managed("new", "fresh", List.of(faulty.endpoint()), LEASE, false, Security.none());
         faulty.rewriteResponses(answer);
 

@@ -67,7 +67,7 @@ class LockBarTest {
             assertThat(((Leadership.Leading) waiter.leadership()).fencingToken())
                     .isGreaterThan(lease.fencingToken());
             assertThat(cluster.server(0)
-                            .command("EXISTS " + cluster.set().keys().entry("payments#49")))
+                            .command("EXISTS " + cluster.set().keys().entryKey("payments#49")))
                     .contains(":0");
         }
     }

@@ -3,7 +3,7 @@ package dev.holdfast.redlock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.redis.LockCensus.ShownLease;
-import dev.holdfast.redlock.redis.LockCensus.Stored;
+import dev.holdfast.redlock.redis.LockCensus.StoredLockState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -37,11 +37,11 @@ class LockCensusTest {
 
     private final Random random = new Random(36);
 
-    private static Stored entry(String text) {
-        return new Stored(text, List.of(), Set.of(), NOW);
+    private static StoredLockState entry(String text) {
+        return new StoredLockState(text, List.of(), Set.of(), NOW);
     }
 
-    private static Stored held(String attempt, long number, long operation) {
+    private static StoredLockState held(String attempt, long number, long operation) {
         return entry("%016d %s %d 2000 0 %s".formatted(number, attempt, operation, attempt));
     }
 
@@ -55,7 +55,7 @@ class LockCensusTest {
             int quorum = anyQuorum();
             List<Integer> numbers =
                     random.ints(random.nextInt(2 * quorum), 5, 9).boxed().toList();
-            List<Stored> nodes = new ArrayList<>();
+            List<StoredLockState> nodes = new ArrayList<>();
             numbers.forEach(number -> nodes.add(held("p.1@a.b.fra", number, 10L + number)));
             int earlier = Math.min(random.nextInt(quorum), 2 * quorum - 1 - nodes.size());
             nodes.addAll(Collections.nCopies(earlier, held("p.0@a.b.fra", 99, 99)));
@@ -82,7 +82,7 @@ class LockCensusTest {
     void onlyNamedWaitersThatWorkOrStartCount() {
         for (int i = 0; i < CASES; i++) {
             Set<String> expected = new HashSet<>();
-            List<Stored> nodes = new ArrayList<>();
+            List<StoredLockState> nodes = new ArrayList<>();
             for (int node = 0; node < 3; node++) {
                 int level = List.of(0, 4, 6, 7).get(random.nextInt(4));
                 long place = (NOW + random.nextInt(-86_400_000, 86_400_000)) * 1000 + level * LEVEL;
@@ -92,7 +92,7 @@ class LockCensusTest {
                 }
                 List<String> queue = List.of(
                         place + ".p.1@" + name, place + ".p", "9".repeat(16) + ".p.eu", "0".repeat(16) + "@pause", "");
-                nodes.add(new Stored("", queue, Set.of(), NOW));
+                nodes.add(new StoredLockState("", queue, Set.of(), NOW));
             }
 
             assertThat(LockCensus.of(nodes, 2).waiters()).as("%s", nodes).isEqualTo(expected);
@@ -112,7 +112,7 @@ class LockCensusTest {
                     .toList();
 
             LockCensus census = LockCensus.of(
-                    bars.stream().map(by -> new Stored("", List.of(), by, NOW)).toList(), quorum);
+                    bars.stream().map(by -> new StoredLockState("", List.of(), by, NOW)).toList(), quorum);
 
             assertThat(census.pausing().contains("fra")).isEqualTo(fra >= quorum);
             assertThat(census.pausing().contains("dub")).isEqualTo(dub >= quorum);
@@ -133,9 +133,9 @@ class LockCensusTest {
 
     @Test
     void garbageOnAMinorityChangesNoLeaseAndOnAllNodesGivesNoBadName() {
-        Stored good = held("p.1@a.fra", 7, 3);
+        StoredLockState good = held("p.1@a.fra", 7, 3);
         for (int i = 0; i < CASES; i++) {
-            Stored bad = new Stored(damaged(good.entry()), List.of(damaged(NOW + "000.p.1@b.dub")), Set.of(), NOW);
+            StoredLockState bad = new StoredLockState(damaged(good.entry()), List.of(damaged(NOW + "000.p.1@b.dub")), Set.of(), NOW);
 
             assertThat(LockCensus.of(List.of(bad, good, good), 2).lease().map(ShownLease::holder))
                     .as("%s", bad)

@@ -80,7 +80,7 @@ class LockEntriesTest {
                 String[] words = cells[node].split(" ", -1);
                 String entry = "%016d %s 7 3000 0 %s".formatted(Long.parseLong(words[0]), words[1], words[2]);
                 assertThat(shared.server(node)
-                                .command("SET " + shared.set().keys().entry(lock) + " \"" + entry + '"'))
+                                .command("SET " + shared.set().keys().entryKey(lock) + " \"" + entry + '"'))
                         .isEqualTo("+OK");
             }
         }
@@ -111,7 +111,7 @@ class LockEntriesTest {
                     .isTrue();
 
             // Like a server that has restarted with old data, and one that is down.
-            cluster.server(0).command("SET " + set.keys().marker() + " \"" + set.id(0) + " 0123 g 1 3000 0\"");
+            cluster.server(0).command("SET " + set.keys().admissionMarkerKey() + " \"" + set.nodeId(0) + " 0123 g 1 3000 0\"");
             cluster.server(1).kill();
 
             LockEntries later = read(set, "pay", 2);
@@ -156,9 +156,9 @@ class LockEntriesTest {
             }
             try (NodeConnection noisy = redis.connect("ns:noisy", "noisy")) {
                 for (String lock : List.of("lock-0", "lock-1", "lock-2")) {
-                    SharedRedis.call(noisy, "SET", new NodeKeys("noisy").entry(lock), "x".repeat(600_000));
+                    SharedRedis.call(noisy, "SET", new NodeKeys("noisy").entryKey(lock), "x".repeat(600_000));
                 }
-                SharedRedis.call(noisy, "ZADD", new NodeKeys("noisy").entry("lock-3"), "1", "of another type");
+                SharedRedis.call(noisy, "ZADD", new NodeKeys("noisy").entryKey("lock-3"), "1", "of another type");
             }
             Map<String, Integer> many =
                     IntStream.range(0, 700).boxed().collect(Collectors.toMap(i -> "lock-" + i, _ -> 1));

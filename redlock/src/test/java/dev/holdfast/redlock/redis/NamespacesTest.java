@@ -125,8 +125,8 @@ class NamespacesTest {
                 for (String own : List.of("victim", "thief")) {
                     String node = "holdfast:{" + own + "}:node";
                     String max = "holdfast:{" + own + "}:max";
-                    for (String function : Stream.of(Functions.Memory.values())
-                            .map(Functions::onLocks)
+                    for (String function : Stream.of(Functions.MemoryMode.values())
+                            .map(Functions::lockFunctionName)
                             .toList()) {
                         assertThat(call(thief, "FCALL", function, "3", node, max, ENTRY, marker, "0", "A", entry, "0"))
                                 .as("%s with %s", function, node)
@@ -137,7 +137,7 @@ class NamespacesTest {
                     assertThat(call(
                                     thief,
                                     "FCALL",
-                                    Functions.of(script),
+                                    Functions.functionName(script),
                                     "3",
                                     "holdfast:{victim}:node",
                                     "holdfast:{victim}:max",
@@ -193,14 +193,14 @@ class NamespacesTest {
                                 .isInstanceOfSatisfying(
                                         NoQuorum.class,
                                         refused ->
-                                                assertThat(refused.toString()).contains(Failures.FULL));
+                                                assertThat(refused.toString()).contains(Failures.OUT_OF_MEMORY_MESSAGE));
                         Thread.sleep(SharedRedis.LEASE.toMillis() / 2);
                     }
                     assertThat(other.nodeStatus()).extracting(NodeStatus::state).containsExactly(State.VOTING);
                 }
                 assertThat(NodeSetAdmin.inspect(redis.set("a")))
                         .extracting(NodeStatus::state, NodeStatus::reason)
-                        .containsExactly(tuple(State.VOTING, Failures.FULL));
+                        .containsExactly(tuple(State.VOTING, Failures.OUT_OF_MEMORY_MESSAGE));
                 assertThat(lease.isHeld()).isTrue();
                 released.release().get(5, TimeUnit.SECONDS);
                 assertThat(new String((byte[]) call(operator, "GET", "holdfast:{a}:lock:report"), UTF_8))
@@ -228,7 +228,7 @@ class NamespacesTest {
             } catch (JedisConnectionException _) {
                 // The node closed the connection before it had received everything.
             }
-            String memory = Handshake.parse(new String((byte[]) call(operator, "INFO", "memory"), UTF_8))
+            String memory = Handshake.parseInfo(new String((byte[]) call(operator, "INFO", "memory"), UTF_8))
                     .get("used_memory_peak");
             assertThat(Long.parseLong(String.valueOf(memory))).isLessThan(10_000_000);
         }
@@ -257,7 +257,7 @@ class NamespacesTest {
         String marker = new String((byte[]) call(user, "GET", node), UTF_8);
         String small = "holdfast:{b}:lock:small";
         String text = "9".repeat(10_000);
-        String full = Functions.onLocks(Functions.Memory.FULL);
+        String full = Functions.lockFunctionName(Functions.MemoryMode.FULL);
         String[] renew = {"R", "me", "2", "1000", "0", "0000000000000001", "", "0", "0"};
 
         assertThat((List<?>) ((List<?>) onFullNode(user, marker, "holdfast:{b}:lock:none", renew)).getFirst())
@@ -281,7 +281,7 @@ class NamespacesTest {
 
         assertThat(call(user, "FCALL", full, "3", node, "holdfast:{b}:none", small, marker, "0", "O", "-"))
                 .isInstanceOf(List.class);
-        String status = Functions.of(Script.STATUS);
+        String status = Functions.functionName(Script.STATUS);
         call(user, "DEL", node);
         assertThat(call(user, "FCALL", status, "3", node, max, "holdfast:{b}:none", "b/0", "nonce"))
                 .isInstanceOf(JedisDataException.class);
@@ -297,7 +297,7 @@ class NamespacesTest {
     private static Object onFullNode(NodeConnection user, String marker, String lock, String... request) {
         String[] call = {
             "FCALL",
-            Functions.onLocks(Functions.Memory.FULL),
+            Functions.lockFunctionName(Functions.MemoryMode.FULL),
             "3",
             "holdfast:{b}:node",
             "holdfast:{b}:max",

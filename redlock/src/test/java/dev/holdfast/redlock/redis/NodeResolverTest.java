@@ -128,7 +128,7 @@ class NodeResolverTest {
 
         Awaitility.await().until(() -> lookups.get() > 0);
         assertThat(lookups).hasValue(1);
-        assertThat(frozen.isWaiting(NODE)).isFalse();
+        assertThat(frozen.isBlockedOnDns(NODE)).isFalse();
         thaw.complete(null);
     }
 
@@ -163,11 +163,11 @@ class NodeResolverTest {
         known = Optional.empty();
         var resolved = new FutureTask<>(() -> frozen.resolve(NODE, "node"));
         Thread.ofVirtual().start(resolved);
-        Awaitility.await().until(() -> frozen.isWaiting(NODE));
+        Awaitility.await().until(() -> frozen.isBlockedOnDns(NODE));
 
         thaw.complete(null);
 
         assertThat(resolved.get()).containsExactly(FROM_DNS);
-        assertThat(frozen.isWaiting(NODE)).isFalse();
+        assertThat(frozen.isBlockedOnDns(NODE)).isFalse();
     }
 }

@@ -128,7 +128,7 @@ class RedisLockNodeTest extends LockNodeContract {
     @Override
     protected void bar(String lock, String step) {
         try (NodeConnection connection = new Handshake(nodeSet, 0).open(Optional.empty())) {
-            new BarScript(nodeSet, 0, connection, lock).call(1, "", _ -> step);
+            new PauseScript(nodeSet, 0, connection, lock).runSteps(1, "", _ -> step);
         }
     }
 }

@@ -78,7 +78,7 @@ class RefusalReasonTest {
             assertThat(refused).isInstanceOfSatisfying(Acquisition.NoQuorum.class, none -> {
                 assertThat(none.votes()).isEqualTo(1);
                 assertThat(none.faults()).extracting(NodeFault::node).containsExactly(address(1), address(2));
-                assertThat(none.faults().getLast().reason()).isEqualTo(Handshake.UNADMITTED);
+                assertThat(none.faults().getLast().reason()).isEqualTo(Handshake.QUARANTINED_MESSAGE);
             });
         }
     }

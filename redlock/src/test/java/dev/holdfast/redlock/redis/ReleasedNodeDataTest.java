@@ -290,7 +290,7 @@ class ReleasedNodeDataTest {
                 .filter(line -> line.contains(":lock:"))
                 .map(line -> line.substring(line.lastIndexOf(" | ") + 3).getBytes(StandardCharsets.UTF_8))
                 .map(entry ->
-                        Replies.change(List.of(new byte[0], new byte[0], entry)).orElseThrow())
+                        Replies.parseNotification(List.of(new byte[0], new byte[0], entry)).orElseThrow())
                 .toList();
 
         assertThat(entries).containsExactlyElementsOf(data.entries());

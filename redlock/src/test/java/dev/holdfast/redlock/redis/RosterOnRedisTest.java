@@ -106,7 +106,7 @@ class RosterOnRedisTest {
                                 () -> together(node, entry, renewal(operation), entry),
                                 all -> all.stream().noneMatch(Reply.Unreachable.class::isInstance));
 
-                Reply refused = new Reply.NoVote(Failures.FULL);
+                Reply refused = new Reply.NoVote(Failures.OUT_OF_MEMORY_MESSAGE);
                 assertThat(replies).containsExactly(refused, new Reply.Done(), refused);
             }
         }

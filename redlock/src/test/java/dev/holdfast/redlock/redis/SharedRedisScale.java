@@ -178,7 +178,7 @@ class SharedRedisScale {
     private static Map<String, String> info(SharedRedis redis, int node) {
         NodeSet admin = admin(redis);
         try (NodeConnection connection = NodeConnection.open(admin.nodes().get(node), admin.security())) {
-            return Handshake.parse(connection.info());
+            return Handshake.parseInfo(connection.info());
         }
     }
 }

@@ -20,7 +20,7 @@ class TimeoutsTest {
 
     private long timeoutAt(long seconds) {
         timeouts.onCheck(at(seconds), 0, at(seconds));
-        return timeouts.of(REQUEST, true);
+        return timeouts.requestTimeoutNanos(REQUEST, true);
     }
 
     @Test
@@ -38,7 +38,7 @@ class TimeoutsTest {
     void backoffIsBoundedAndNeedsAConnection() {
         timeouts.onResponse(100 * USUAL, at(1));
 
-        assertThat(timeouts.of(REQUEST, true)).isEqualTo(8 * USUAL);
-        assertThat(timeouts.of(REQUEST, false)).isEqualTo(USUAL);
+        assertThat(timeouts.requestTimeoutNanos(REQUEST, true)).isEqualTo(8 * USUAL);
+        assertThat(timeouts.requestTimeoutNanos(REQUEST, false)).isEqualTo(USUAL);
     }
 }

@@ -11,7 +11,7 @@ import dev.holdfast.redlock.redis.EndedLeases;
 import dev.holdfast.redlock.redis.LockBar;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
-import dev.holdfast.redlock.redis.UnreachableHolder;
+import dev.holdfast.redlock.redis.UnreachableHolderNotifier;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -135,7 +135,7 @@ public final class LockAdmin {
     }
 
     /**
-     * Marks a lock's holder as unreachable; see {@link UnreachableHolder#mark}. Runs asynchronously, because one of the
+     * Marks a lock's holder as unreachable; see {@link UnreachableHolderNotifier#mark}. Runs asynchronously, because one of the
      * Redis nodes is often unreachable along with the pod.
      */
     public void markUnreachable(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
@@ -143,7 +143,7 @@ public final class LockAdmin {
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("mark-unreachable")
-                .start(() -> UnreachableHolder.mark(on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
+                .start(() -> UnreachableHolderNotifier.mark(on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
     }
 
     private static String holderName(LockFile.Nodes lockNodes, String pod) {

@@ -14,7 +14,7 @@ import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
-import dev.holdfast.redlock.redis.NodeSetAdmin.Finding;
+import dev.holdfast.redlock.redis.NodeSetAdmin.NodeInspection;
 import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedQuarantine;
@@ -85,10 +85,10 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     @Override
     public InspectionResult inspect(RedisNodeSet set, Credentials credentials) {
         List<String> addresses = NodeSetNames.addresses(set);
-        List<Finding> seen = configurationError(set, credentials)
+        List<NodeInspection> seen = configurationError(set, credentials)
                 .map(reason -> addresses.stream()
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
-                        .map(status -> new Finding(status, Optional.empty()))
+                        .map(status -> new NodeInspection(status, Optional.empty()))
                         .toList())
                 .orElseGet(() -> NodeSetAdmin.inspect(toEngineNodeSet(set, credentials), resolver.resolverFor(set)));
         List<Node> nodes = new ArrayList<>();

@@ -11,12 +11,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class BoundedRepliesTest {
+class ReplyLimitingInputStreamTest {
 
     private static final int MIB = 1 << 20;
 
     private static String read(String sent, int pieces) throws IOException {
-        BoundedReplies replies = new BoundedReplies(new ByteArrayInputStream(sent.getBytes(US_ASCII)));
+        ReplyLimitingInputStream replies = new ReplyLimitingInputStream(new ByteArrayInputStream(sent.getBytes(US_ASCII)));
         ByteArrayOutputStream read = new ByteArrayOutputStream();
         byte[] buffer = new byte[pieces];
         for (int count = replies.read(buffer, 0, pieces); count > 0; count = replies.read(buffer, 0, pieces)) {
@@ -62,6 +62,6 @@ class BoundedRepliesTest {
     void answerThatIsNotFromRedisIsRefused(String sent) {
         assertThatThrownBy(() -> read(sent, 8192))
                 .isInstanceOf(IOException.class)
-                .hasMessage(Failures.NOT_REDIS);
+                .hasMessage(Failures.NOT_REDIS_MESSAGE);
     }
 }

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Up to three clusters claim one name. Their steps on the nodes interleave by a seed, and some get no answer. */
-class NameClaimTest {
+class ClusterNameClaimTest {
 
     private static final int SEEDS = 2000;
 
@@ -19,10 +19,10 @@ class NameClaimTest {
         private final List<String> nodes;
         private final List<Integer> unvisited = new ArrayList<>();
         private final List<String> seen = new ArrayList<>();
-        private NameClaim claim;
+        private ClusterNameClaim claim;
 
         Claimant(String identity, List<String> nodes) {
-            this.claim = NameClaim.of(identity);
+            this.claim = ClusterNameClaim.initial(identity);
             this.nodes = nodes;
         }
 
@@ -33,13 +33,13 @@ class NameClaimTest {
             int node = unvisited.get(random.nextInt(unvisited.size()));
             unvisited.removeIf(each -> each == node);
             if (answers) {
-                if (claim.mayWrite(nodes.get(node))) {
+                if (claim.mayOverwrite(nodes.get(node))) {
                     nodes.set(node, claim.identity());
                 }
                 seen.add(nodes.get(node));
             }
             if (unvisited.isEmpty()) {
-                claim = claim.after(seen, nodes.size(), "");
+                claim = claim.afterReading(seen, nodes.size(), "");
                 seen.clear();
             }
         }
@@ -49,7 +49,7 @@ class NameClaimTest {
     void exactlyOneHasTheNameInTheEnd() {
         for (int seed = 0; seed < SEEDS; seed++) {
             Random random = new Random(seed);
-            List<String> nodes = new ArrayList<>(Collections.nCopies(3 + 2 * (seed % 2), NameClaim.NOBODY));
+            List<String> nodes = new ArrayList<>(Collections.nCopies(3 + 2 * (seed % 2), ClusterNameClaim.NO_IDENTITY));
             List<Claimant> all = IntStream.range(0, 2 + seed / 2 % 2)
                     .mapToObj(index -> new Claimant("cluster" + index, nodes))
                     .toList();
@@ -62,10 +62,10 @@ class NameClaimTest {
             assertThat(nodes).as("seed %d", seed).containsOnly(winner);
             assertThat(all.stream().map(each -> each.claim))
                     .as("seed %d", seed)
-                    .anyMatch(NameClaim::isOwn)
+                    .anyMatch(ClusterNameClaim::ownsName)
                     .allMatch(claim -> claim.identity().equals(winner)
-                            ? claim.isOwn()
-                            : !claim.isOwn() && claim.rival().orElse("").equals(winner));
+                            ? claim.ownsName()
+                            : !claim.ownsName() && claim.rivalIdentity().orElse("").equals(winner));
         }
     }
 
@@ -73,7 +73,7 @@ class NameClaimTest {
     void laterCopyWritesNothingWhicheverNodesAnswer() {
         for (int seed = 0; seed < SEEDS; seed++) {
             Random random = new Random(seed);
-            List<String> before = List.of(NameClaim.NOBODY, "original", "original");
+            List<String> before = List.of(ClusterNameClaim.NO_IDENTITY, "original", "original");
             List<String> nodes = new ArrayList<>(before);
             Claimant copy = new Claimant("copy", nodes);
 
@@ -85,11 +85,11 @@ class NameClaimTest {
 
     @Test
     void reportStaysWhileItsClusterMayHaveAQuorumWithTheSilentNodes() {
-        NameClaim claim = NameClaim.of("a").after(List.of("a", "b"), 3, "");
+        ClusterNameClaim claim = ClusterNameClaim.initial("a").afterReading(List.of("a", "b"), 3, "");
 
-        assertThat(claim.mayWrite("b")).isFalse();
-        assertThat(claim.rival()).contains("b");
-        assertThat(claim.after(List.of("a", "b", NameClaim.NOBODY), 3, "").mayWrite("b"))
+        assertThat(claim.mayOverwrite("b")).isFalse();
+        assertThat(claim.rivalIdentity()).contains("b");
+        assertThat(claim.afterReading(List.of("a", "b", ClusterNameClaim.NO_IDENTITY), 3, "").mayOverwrite("b"))
                 .isTrue();
     }
 }

@@ -7,7 +7,7 @@ import dev.holdfast.redlock.ExternalNode.Sight;
 import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Sights;
-import dev.holdfast.redlock.redis.Handshake.Marker;
+import dev.holdfast.redlock.redis.Handshake.AdmissionMarker;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -21,19 +21,19 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * requests. A probe can therefore replace the connection without delaying a renewal. Calls block for a few seconds at
  * most. Thread-safe.
  */
-final class Lookout implements AutoCloseable {
+final class ExternalNodeProbe implements AutoCloseable {
 
     /**
      * The timeout for a whole call. The socket's one-second timeout applies to each read, so a reply that arrives byte
      * by byte could otherwise take days.
      */
-    private static final long PATIENCE = Duration.ofSeconds(3).toNanos();
+    private static final long CALL_TIMEOUT_NANOS = Duration.ofSeconds(3).toNanos();
 
     // The script's replies to a membership change.
-    private static final Long CHANGED = 1L;
-    private static final Long IN_USE = 2L;
+    private static final Long REPLY_CHANGED = 1L;
+    private static final Long REPLY_IN_USE = 2L;
 
-    private final int nodes;
+    private final int nodeCount;
     private final Optional<NodeResolver> resolver;
     private final Environment environment;
     private final Handshake handshake;
@@ -43,20 +43,20 @@ final class Lookout implements AutoCloseable {
     private volatile Optional<FailureCause> failureCause = Optional.empty();
 
     /** The generation of the server at the last probe; empty if it did not vote. */
-    private Optional<String> voting = Optional.empty();
+    private Optional<String> votingGeneration = Optional.empty();
 
-    private volatile @Nullable Former former;
+    private volatile @Nullable PreviousServer previousServer;
 
     /** The server that was voting before the last reconnect, and the old connection that still leads to it. */
-    private record Former(NodeConnection connection, String run, String generation) {}
+    private record PreviousServer(NodeConnection connection, String runId, String generation) {}
 
-    Lookout(NodeSet set, int node, Environment environment) {
+    ExternalNodeProbe(NodeSet set, int node, Environment environment) {
         this(set, Optional.empty(), node, environment);
     }
 
-    Lookout(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
+    ExternalNodeProbe(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
         this.resolver = resolver;
-        this.nodes = set.nodes().size();
+        this.nodeCount = set.nodes().size();
         this.environment = environment;
         this.handshake = new Handshake(set, node);
         this.scripts = new Scripts(set, node);
@@ -67,27 +67,27 @@ final class Lookout implements AutoCloseable {
         return failureCause;
     }
 
-    synchronized Sight look(Look look) {
+    synchronized Sight probe(Look look) {
         failureCause = Optional.empty();
         try {
             if (look.afresh()) {
                 connect();
-                if (voting.isEmpty() && !reachesTheSameServerAgain()) {
+                if (votingGeneration.isEmpty() && !reachesTheSameServerAgain()) {
                     failureCause = Optional.of(FailureCause.SEVERAL_SERVERS);
                     return Sight.refused(handshake.runId(), new Reply.NoVote(Sights.SEVERAL_SERVERS));
                 }
             }
-            List<?> answer = (List<?>) call(connection, whole -> scripts.look(look, whole));
-            Sight sight = Replies.sight(handshake.runId(), answer, nodes);
-            voting = sight.status() instanceof Reply.Admitted admitted
+            List<?> answer = (List<?>) callScript(connection, sendSource -> scripts.encodeProbe(look, sendSource));
+            Sight sight = Replies.parseProbeReply(handshake.runId(), answer, nodeCount);
+            votingGeneration = sight.status() instanceof Reply.Admitted admitted
                     ? Optional.of(admitted.generation())
                     : Optional.empty();
-            expelFormer();
+            expelPreviousServer();
             boolean isRefused = sight.status() instanceof Reply.Admitted
                     && handshake
-                            .accept(Marker.parse(Replies.text((List<?>) answer.getFirst(), 4)))
+                            .validateMarker(AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
                             .isEmpty();
-            return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.objection())) : sight;
+            return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.noVoteReason())) : sight;
         } catch (RuntimeException e) {
             disconnect();
             Failures.Failure failure = Failures.of(e);
@@ -99,9 +99,9 @@ final class Lookout implements AutoCloseable {
     /**
      * Applies a membership change on the server of the last probe. Returns whether the change certainly took effect.
      */
-    synchronized boolean change(Change change) {
+    synchronized boolean changeMembership(Change change) {
         try {
-            return call(connection, whole -> scripts.change(change, whole)).equals(CHANGED);
+            return callScript(connection, sendSource -> scripts.encodeMembershipChange(change, sendSource)).equals(REPLY_CHANGED);
         } catch (RuntimeException _) {
             disconnect(); // The next probe reports the reason.
             return false;
@@ -120,15 +120,15 @@ final class Lookout implements AutoCloseable {
 
     private void connect() {
         NodeConnection before = connection;
-        if (before != null && voting.isPresent()) {
-            forgetFormer();
-            former = new Former(before, handshake.runId(), voting.get());
+        if (before != null && votingGeneration.isPresent()) {
+            disconnectPreviousServer();
+            previousServer = new PreviousServer(before, handshake.runId(), votingGeneration.get());
             connection = null;
         }
         disconnect();
         connection = handshake.open(resolver);
-        within(connection, open -> {
-            handshake.check(open);
+        runWithTimeout(connection, open -> {
+            handshake.checkServer(open);
             return open;
         });
     }
@@ -138,27 +138,27 @@ final class Lookout implements AutoCloseable {
      * Otherwise it would vote again immediately if the address moved back, and a majority of such servers would form a
      * second node set.
      */
-    private void expelFormer() {
-        Former left = former;
-        if (left == null) {
+    private void expelPreviousServer() {
+        PreviousServer previous = previousServer;
+        if (previous == null) {
             return;
         }
         try {
-            Change expel = new Change.Expel(left.generation);
-            if (left.run.equals(handshake.runId())
-                    || !call(left.connection, whole -> scripts.change(expel, whole))
-                            .equals(IN_USE)) {
-                forgetFormer();
+            Change expel = new Change.Expel(previous.generation);
+            if (previous.runId.equals(handshake.runId())
+                    || !callScript(previous.connection, sendSource -> scripts.encodeMembershipChange(expel, sendSource))
+                            .equals(REPLY_IN_USE)) {
+                disconnectPreviousServer();
             }
         } catch (RuntimeException _) {
-            forgetFormer(); // The server has probably exited, for example in a restart.
+            disconnectPreviousServer(); // The server has probably exited, for example in a restart.
         }
     }
 
-    private void forgetFormer() {
-        Former left = former;
-        former = null;
-        abort(left == null ? null : left.connection);
+    private void disconnectPreviousServer() {
+        PreviousServer previous = previousServer;
+        previousServer = null;
+        abort(previous == null ? null : previous.connection);
     }
 
     /**
@@ -166,8 +166,8 @@ final class Lookout implements AutoCloseable {
      *
      * @param command builds the command, given whether to send the script's source instead of its SHA-1
      */
-    private Object call(@Nullable NodeConnection on, Function<Boolean, CommandArguments> command) {
-        return within(on, open -> {
+    private Object callScript(@Nullable NodeConnection on, Function<Boolean, CommandArguments> command) {
+        return runWithTimeout(on, open -> {
             try {
                 return open.call(command.apply(false));
             } catch (JedisDataException e) {
@@ -179,11 +179,11 @@ final class Lookout implements AutoCloseable {
         });
     }
 
-    private Object within(@Nullable NodeConnection open, Function<NodeConnection, Object> work) {
+    private Object runWithTimeout(@Nullable NodeConnection open, Function<NodeConnection, Object> work) {
         if (open == null || closed) {
             throw new IllegalStateException(closed ? "closed" : "it closed the connection");
         }
-        Environment.Timer limit = environment.after(PATIENCE, open::abort);
+        Environment.Timer limit = environment.after(CALL_TIMEOUT_NANOS, open::abort);
         try {
             return work.apply(open);
         } finally {
@@ -207,6 +207,6 @@ final class Lookout implements AutoCloseable {
     public void close() {
         closed = true;
         disconnect();
-        forgetFormer();
+        disconnectPreviousServer();
     }
 }

@@ -13,30 +13,30 @@ import redis.clients.jedis.Protocol.Command;
  *
  * @hidden
  */
-public final class UnreachableHolder {
-    private static final byte[] SCRIPT = Scripts.resource("unreachable.lua");
+public final class UnreachableHolderNotifier {
+    private static final byte[] SCRIPT = Scripts.readScript("unreachable.lua");
 
-    private UnreachableHolder() {}
+    private UnreachableHolderNotifier() {}
 
     /**
      * Marks a holder as unreachable for a lock, which asks it to leave that lock to other pods. Blocks for one round
      * trip, or until a Redis node times out.
      *
-     * @param stays the TTL of the mark; zero removes it
+     * @param ttl the TTL of the mark; zero removes it
      */
-    public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration stays) {
+    public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration ttl) {
         String roster = Roster.unreachableMarksRosterName(holder);
-        NodeCalls.onEach(
+        NodeCalls.callEachNode(
                 set,
                 resolver,
                 (_, connection) -> {
                     connection.call(new CommandArguments(Command.EVAL)
                             .add(SCRIPT)
                             .add(2)
-                            .add(set.keys().waiters(roster))
-                            .add(set.keys().entry(roster))
+                            .add(set.keys().waitQueueKey(roster))
+                            .add(set.keys().entryKey(roster))
                             .add(lock)
-                            .add(stays.toMillis()));
+                            .add(ttl.toMillis()));
                     return true;
                 },
                 (_, _) -> false);

@@ -11,64 +11,64 @@ import redis.clients.jedis.Protocol.Command;
  * Runs {@code bar.lua}, which sets or lifts the pause markers of all slots of one lock, over one connection to one
  * Redis node. Not thread-safe.
  */
-final class BarScript {
+final class PauseScript {
 
     /** The script step that sets a slot's pause marker, unless the slot is held. */
-    static final String BAR = "bar";
+    static final String STEP_PAUSE = "bar";
 
     /**
-     * A script step like {@link #BAR}, except that it writes nothing if the slot has no entry. A Redis node that has
+     * A script step like {@link #STEP_PAUSE}, except that it writes nothing if the slot has no entry. A Redis node that has
      * lost the entry thus keeps accepting the holder's renewals.
      */
-    static final String SPARE = "spare";
+    static final String STEP_PAUSE_UNLESS_MISSING = "spare";
 
-    static final String LIFT = "lift";
+    static final String STEP_LIFT_PAUSE = "lift";
 
-    private static final byte[] TEXT = Scripts.resource("bar.lua");
+    private static final byte[] SCRIPT_SOURCE = Scripts.readScript("bar.lua");
 
     private final NodeSet set;
     private final NodeConnection connection;
     private final String lock;
-    private final String marker;
+    private final String expectedMarkerPrefix;
 
     /**
      * Checks the server behind the connection, and prepares calls for one lock.
      *
      * @throws RuntimeException of any kind if the server is not fit to be a Redis node of the set
      */
-    BarScript(NodeSet set, int node, NodeConnection connection, String lock) {
+    PauseScript(NodeSet set, int node, NodeConnection connection, String lock) {
         Handshake handshake = new Handshake(set, node);
-        handshake.check(connection);
+        handshake.checkServer(connection);
         this.set = set;
         this.connection = connection;
         this.lock = lock;
-        this.marker = set.id(node) + ' ' + handshake.runId() + ' ';
+        this.expectedMarkerPrefix = set.nodeId(node) + ' ' + handshake.runId() + ' ';
     }
 
     /**
      * The pause state of the lock on one Redis node.
      *
-     * @param greatest an upper limit of the fencing tokens that the node has stored for the lock
-     * @param open the slots that are not fully paused, by index. All other slots have a pause marker, and this node
+     * @param greatestToken an upper limit of the fencing tokens that the node has stored for the lock
+     * @param unpausedSlots the slots that are not fully paused, by index. All other slots have a pause marker, and this node
      *     counts for no lease on them
-     * @param votes whether the Redis node may vote
+     * @param isVoting whether the Redis node may vote
      */
-    record View(boolean votes, long greatest, Map<Integer, OpenSlot> open) {}
+    record NodePauseState(boolean isVoting, long greatestToken, Map<Integer, UnpausedSlot> unpausedSlots) {}
 
     /**
      * A slot that is not fully paused on a Redis node, because a lease may still count on that node.
      *
-     * @param record the lease's attempt id, sequence number and duration, separated by commas. Passed as a script step,
+     * @param leaseRecord the lease's attempt id, sequence number and duration, separated by commas. Passed as a script step,
      *     it declares that the displaced lease has expired
-     * @param attempt the holder's attempt id; empty if the slot has no entry and was skipped. Passed as a script step,
+     * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Passed as a script step,
      *     it displaces the lease
      * @param isDisplaced whether a pause marker has replaced the lease's record
-     * @param number the greatest fencing token in the slot's entry
+     * @param token the greatest fencing token in the slot's entry
      */
-    record OpenSlot(boolean isDisplaced, String record, String attempt, long leaseMillis, long number) {
+    record UnpausedSlot(boolean isDisplaced, String leaseRecord, String attemptId, long leaseMillis, long token) {
 
         boolean isHeld() {
-            return !isDisplaced && !attempt.isEmpty();
+            return !isDisplaced && !attemptId.isEmpty();
         }
     }
 
@@ -78,38 +78,38 @@ final class BarScript {
      * @param successor the name to put at the front of the wait queue of each held slot; empty for none
      * @throws RuntimeException of any kind if the reply is not one that the script gives
      */
-    View call(int slots, String successor, IntFunction<String> steps) {
+    NodePauseState runSteps(int slots, String successor, IntFunction<String> steps) {
         CommandArguments command = new CommandArguments(Command.EVAL)
-                .add(TEXT)
+                .add(SCRIPT_SOURCE)
                 .add(3 + 2 * slots)
-                .add(set.keys().marker())
-                .add(set.keys().max());
+                .add(set.keys().admissionMarkerKey())
+                .add(set.keys().maxTokenKey());
         for (int slot = 0; slot < slots; slot++) {
-            String name = NodeKeys.slot(lock, slot);
-            command.add(set.keys().entry(name)).add(set.keys().waiters(name));
+            String name = NodeKeys.slotName(lock, slot);
+            command.add(set.keys().entryKey(name)).add(set.keys().waitQueueKey(name));
         }
-        command.add(set.keys().pausing(lock)).add(marker).add(successor);
+        command.add(set.keys().pausingClustersKey(lock)).add(expectedMarkerPrefix).add(successor);
         for (int slot = 0; slot < slots; slot++) {
             command.add(steps.apply(slot));
         }
         List<?> answer = (List<?>) connection.call(command.add(String.join(",", set.clusters())));
-        Map<Integer, OpenSlot> open = new HashMap<>();
+        Map<Integer, UnpausedSlot> open = new HashMap<>();
         for (Object each : (List<?>) answer.get(2)) {
             List<?> slot = (List<?>) each;
-            open.put(Integer.parseInt(Replies.text(slot, 0)), openSlot(slot));
+            open.put(Integer.parseInt(Replies.stringAt(slot, 0)), parseUnpausedSlot(slot));
         }
-        return new View(Replies.text(answer, 0).equals("1"), Long.parseLong(Replies.text(answer, 1)), open);
+        return new NodePauseState(Replies.stringAt(answer, 0).equals("1"), Long.parseLong(Replies.stringAt(answer, 1)), open);
     }
 
-    private static OpenSlot openSlot(List<?> slot) {
-        String state = Replies.text(slot, 1);
-        String record = Replies.text(slot, 2);
+    private static UnpausedSlot parseUnpausedSlot(List<?> slot) {
+        String state = Replies.stringAt(slot, 1);
+        String record = Replies.stringAt(slot, 2);
         int lease = record.lastIndexOf(',');
-        return new OpenSlot(
+        return new UnpausedSlot(
                 state.equals("DISPLACED"),
                 record,
                 state.equals("SPARED") ? "" : record.substring(0, record.lastIndexOf(',', lease - 1)),
                 Long.parseLong(record.substring(lease + 1)),
-                Long.parseLong(Replies.text(slot, 3)));
+                Long.parseLong(Replies.stringAt(slot, 3)));
     }
 }

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-class UnreachableHolderTest {
+class UnreachableHolderNotifierTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
 
     @Test
@@ -24,16 +24,16 @@ class UnreachableHolderTest {
             marked.unreachableMarksRoster().watch(calls::incrementAndGet);
             await("each node has confirmed the subscription").until(() -> calls.get() == 3);
 
-            UnreachableHolder.mark(cluster.set(), Optional.empty(), "web", "pod-0", MINUTE);
-            UnreachableHolder.mark(cluster.set(), Optional.empty(), "mail", "pod-0", MINUTE);
+            UnreachableHolderNotifier.mark(cluster.set(), Optional.empty(), "web", "pod-0", MINUTE);
+            UnreachableHolderNotifier.mark(cluster.set(), Optional.empty(), "mail", "pod-0", MINUTE);
             await().until(() -> calls.get() == 9);
             assertThat(marks(marked)).containsExactlyInAnyOrder("web", "mail");
             assertThat(marks(other)).isEmpty();
 
-            UnreachableHolder.mark(cluster.set(), Optional.empty(), "web", "pod-0", Duration.ZERO);
+            UnreachableHolderNotifier.mark(cluster.set(), Optional.empty(), "web", "pod-0", Duration.ZERO);
             assertThat(marks(marked)).containsExactly("mail");
 
-            UnreachableHolder.mark(cluster.set(), Optional.empty(), "mail", "pod-0", Duration.ofMillis(1));
+            UnreachableHolderNotifier.mark(cluster.set(), Optional.empty(), "mail", "pod-0", Duration.ofMillis(1));
             await().until(() -> marks(marked).isEmpty());
         }
     }

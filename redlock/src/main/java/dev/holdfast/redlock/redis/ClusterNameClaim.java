@@ -1,0 +1,80 @@
+package dev.holdfast.redlock.redis;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * One cluster's claim to its name, for the case that several clusters use the same name. It decides which stored
+ * reports the cluster may overwrite. The name belongs to the identity whose report is on a quorum of Redis nodes.
+ * Immutable.
+ *
+ * @param lastKnownOwner the identity that last had a quorum. It is remembered so that a clone also stays out while nodes are
+ *     empty or unresponsive
+ * @param rivalIdentity another identity that owns the name, or may own it
+ * @param overwritableIdentities the identities that have lost their claim, and {@link #NO_IDENTITY} if this cluster may claim a node
+ *     without a report
+ * @param identity the identity of this cluster
+ * @param ownsName whether this cluster owns the name
+ */
+record ClusterNameClaim(String identity, boolean ownsName, String lastKnownOwner, Optional<String> rivalIdentity, Set<String> overwritableIdentities) {
+
+    /** The identity that stands for a Redis node without a report. */
+    static final String NO_IDENTITY = "";
+
+    /** Returns the initial claim, before any report has been read. */
+    static ClusterNameClaim initial(String identity) {
+        return new ClusterNameClaim(identity, false, NO_IDENTITY, Optional.empty(), Set.of());
+    }
+
+    boolean mayOverwrite(String stored) {
+        return stored.equals(identity) || overwritableIdentities.contains(stored);
+    }
+
+    /**
+     * Returns the claim that results from a new read of the Redis nodes.
+     *
+     * @param stored the identity in the report on each node that has responded
+     * @param replaces the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
+     * @param nodes the total number of nodes
+     */
+    ClusterNameClaim afterReading(List<String> stored, int nodes, String replaces) {
+        int quorum = NodeCalls.quorum(nodes);
+        List<String> claimants =
+                stored.stream().filter(claimant -> isValidClaimant(claimant, replaces)).toList();
+        // All claimants must compute the same ranking: by number of nodes, descending, and then alphabetically.
+        List<String> ranking = claimants.stream()
+                .distinct()
+                .sorted(Comparator.<String>comparingInt(claimant -> -Collections.frequency(claimants, claimant))
+                        .thenComparing(Comparator.naturalOrder()))
+                .toList();
+        Optional<String> withQuorum = ranking.stream()
+                .filter(claimant -> Collections.frequency(claimants, claimant) >= quorum)
+                .findFirst();
+        String known = withQuorum.orElse(isValidClaimant(lastKnownOwner, replaces) ? lastKnownOwner : NO_IDENTITY);
+        if (!known.equals(NO_IDENTITY) && !known.equals(identity)) {
+            return new ClusterNameClaim(identity, false, known, Optional.of(known), Set.of());
+        }
+        if (stored.size() < quorum) {
+            return new ClusterNameClaim(identity, false, known, Optional.empty(), Set.of());
+        }
+        int unresponsiveNodes = nodes - stored.size();
+        Optional<String> ahead = ranking.stream()
+                .filter(claimant -> !claimant.equals(identity))
+                .findFirst()
+                .filter(other ->
+                        other.equals(ranking.getFirst()) || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
+        Set<String> losers = ahead.isPresent()
+                ? Set.of()
+                : Stream.concat(Stream.of(NO_IDENTITY), stored.stream()).collect(Collectors.toUnmodifiableSet());
+        return new ClusterNameClaim(identity, withQuorum.isPresent(), known, ahead, losers);
+    }
+
+    private boolean isValidClaimant(String claimant, String replaces) {
+        return claimant.equals(identity) || !(claimant.equals(NO_IDENTITY) || claimant.equals(replaces));
+    }
+}
