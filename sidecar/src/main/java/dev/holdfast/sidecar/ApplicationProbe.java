@@ -31,50 +31,50 @@ final class ApplicationProbe implements AutoCloseable {
     private final Election election;
     private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
-    private AppHealth health;
-    private final Predicate<Exception> meansStarting;
+    private AppHealth healthCheck;
+    private final Predicate<Exception> isStartupFailure;
 
     /** Whether the application is considered to be starting, so that failures are ignored until the next success. */
     private boolean isStarting;
 
     /** The health that the election currently assumes; null if it has not been determined yet. */
-    private @Nullable Boolean reported;
+    private @Nullable Boolean lastReportedHealthy;
 
-    private int failures;
+    private int consecutiveFailures;
 
     /** Under holdfast-run, the fencing token that the last probe saw; 0 if this pod was not leading. */
-    private long token;
+    private long lastSeenFencingToken;
 
-    private @Nullable Tick startingSince;
+    private @Nullable Tick programStartingSince;
 
     /**
      * The fencing token of the term in which the program under holdfast-run has not passed any check yet; otherwise 0.
      */
-    private volatile long failingToken;
+    private volatile long startingTermToken;
 
     private boolean isClosed;
-    private volatile Optional<String> whyUnhealthy = Optional.empty();
+    private volatile Optional<String> unhealthyReason = Optional.empty();
 
     /**
      * Creates a probe. It sends no request before {@link #start}.
      *
      * @param presumedHealthy whether the application counts as healthy until the probe fails. Otherwise it counts as
      *     healthy only after the first success
-     * @param meansStarting tests whether a failure indicates that a container is starting. If so, failures are ignored
+     * @param isStartupFailure tests whether a failure indicates that a container is starting. If so, failures are ignored
      *     until the next success
      * @param onSuccess runs after each successful request
      */
     ApplicationProbe(
             Election election,
-            AppHealth health,
+            AppHealth healthCheck,
             boolean presumedHealthy,
-            Predicate<Exception> meansStarting,
+            Predicate<Exception> isStartupFailure,
             Runnable onSuccess) {
         this.onSuccess = onSuccess;
         this.election = election;
-        this.health = health;
-        this.reported = presumedHealthy ? true : null;
-        this.meansStarting = meansStarting;
+        this.healthCheck = healthCheck;
+        this.lastReportedHealthy = presumedHealthy ? true : null;
+        this.isStartupFailure = isStartupFailure;
     }
 
     /** Sends the first request at once, and then one in each period. */
@@ -85,9 +85,9 @@ final class ApplicationProbe implements AutoCloseable {
     /**
      * Applies new settings from the next request on. It keeps the last reported state, and resets the failure count.
      */
-    synchronized void change(AppHealth to) {
-        health = to;
-        failures = 0;
+    synchronized void updateSettings(AppHealth updated) {
+        healthCheck = updated;
+        consecutiveFailures = 0;
     }
 
     /** Stops the probe. It reports nothing after this call. */
@@ -101,24 +101,24 @@ final class ApplicationProbe implements AutoCloseable {
      * Describes the failed check if the application is unhealthy, or if a program under holdfast-run has not passed its
      * first check yet; otherwise empty. Never blocks.
      */
-    Optional<String> whyUnhealthy() {
-        return whyUnhealthy.or(() -> election.term()
-                .filter(term -> term.fencingToken() == failingToken && !term.isHandingOver())
+    Optional<String> unhealthyReason() {
+        return unhealthyReason.or(() -> election.term()
+                .filter(term -> term.fencingToken() == startingTermToken && !term.isHandingOver())
                 .map(_ -> "the program does not pass appHealth yet"));
     }
 
-    private synchronized AppHealth health() {
-        return health;
+    private synchronized AppHealth healthCheck() {
+        return healthCheck;
     }
 
     private void run() {
         try {
             while (true) {
                 Tick began = election.now();
-                AppHealth asked = health();
-                judge(election.isSupervised() ? failureOfSupervised(asked) : probe(asked));
-                Duration pause = asked.period().minusNanos(election.now().mostSince(began));
-                Thread.sleep(pause.isNegative() ? Duration.ZERO : pause);
+                AppHealth settings = healthCheck();
+                recordResult(election.isSupervised() ? probeSupervisedProgram(settings) : probe(settings));
+                Duration delay = settings.period().minusNanos(election.now().mostSince(began));
+                Thread.sleep(delay.isNegative() ? Duration.ZERO : delay);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -130,22 +130,22 @@ final class ApplicationProbe implements AutoCloseable {
      * counts as healthy. Each term starts the program anew, so failures are ignored until its first success or the
      * startup timeout.
      */
-    private Optional<Exception> failureOfSupervised(AppHealth asked) {
-        long now = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
-        if (now != token) {
-            token = now;
-            startingSince = election.now();
+    private Optional<Exception> probeSupervisedProgram(AppHealth settings) {
+        long currentToken = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
+        if (currentToken != lastSeenFencingToken) {
+            lastSeenFencingToken = currentToken;
+            programStartingSince = election.now();
         }
-        Optional<Exception> failure = token == 0 ? Optional.empty() : probe(asked);
+        Optional<Exception> failure = lastSeenFencingToken == 0 ? Optional.empty() : probe(settings);
         if (failure.isEmpty()) {
-            startingSince = null;
+            programStartingSince = null;
         }
-        failingToken = startingSince == null ? 0 : token;
-        if (startingSince == null) {
+        startingTermToken = programStartingSince == null ? 0 : lastSeenFencingToken;
+        if (programStartingSince == null) {
             return failure;
         }
-        Duration timeout = asked.startupTimeout();
-        return Duration.ofNanos(election.now().leastSince(startingSince)).compareTo(timeout) < 0
+        Duration timeout = settings.startupTimeout();
+        return Duration.ofNanos(election.now().leastSince(programStartingSince)).compareTo(timeout) < 0
                 ? Optional.empty()
                 : failure.map(cause -> new IOException(
                         cause.getMessage() + "; the program has not passed the check within "
@@ -154,8 +154,8 @@ final class ApplicationProbe implements AutoCloseable {
                         cause));
     }
 
-    private Optional<Exception> probe(AppHealth asked) {
-        Optional<Exception> failure = failure(asked);
+    private Optional<Exception> probe(AppHealth settings) {
+        Optional<Exception> failure = sendHealthRequest(settings);
         if (failure.isEmpty()) {
             onSuccess.run();
         }
@@ -163,9 +163,9 @@ final class ApplicationProbe implements AutoCloseable {
     }
 
     /** Sends one request. Returns why it failed, or empty if the application is healthy. */
-    private static Optional<Exception> failure(AppHealth health) {
+    private static Optional<Exception> sendHealthRequest(AppHealth healthCheck) {
         try {
-            URI uri = URI.create("http://127.0.0.1:" + health.port() + health.path());
+            URI uri = URI.create("http://127.0.0.1:" + healthCheck.port() + healthCheck.path());
             HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
             connection.setConnectTimeout(TIMEOUT_MILLIS);
             connection.setReadTimeout(TIMEOUT_MILLIS);
@@ -187,17 +187,17 @@ final class ApplicationProbe implements AutoCloseable {
         }
     }
 
-    private synchronized void judge(Optional<Exception> failure) {
-        failures = failure.isEmpty() ? 0 : failures + 1;
-        isStarting = failure.isPresent() && (isStarting || meansStarting.test(failure.get()));
-        boolean isDecided = failure.isEmpty() || (!isStarting && failures >= health.failureThreshold());
+    private synchronized void recordResult(Optional<Exception> failure) {
+        consecutiveFailures = failure.isEmpty() ? 0 : consecutiveFailures + 1;
+        isStarting = failure.isPresent() && (isStarting || isStartupFailure.test(failure.get()));
+        boolean isDecided = failure.isEmpty() || (!isStarting && consecutiveFailures >= healthCheck.failureThreshold());
         boolean isHealthy = failure.isEmpty();
-        if (isClosed || !isDecided || Boolean.valueOf(isHealthy).equals(reported)) {
+        if (isClosed || !isDecided || Boolean.valueOf(isHealthy).equals(lastReportedHealthy)) {
             return;
         }
-        reported = isHealthy;
-        String check = "GET :" + health.port() + health.path();
-        whyUnhealthy = failure.map(cause -> "the check " + check + " of appHealth has failed: " + cause.getMessage());
+        lastReportedHealthy = isHealthy;
+        String check = "GET :" + healthCheck.port() + healthCheck.path();
+        unhealthyReason = failure.map(cause -> "the check " + check + " of appHealth has failed: " + cause.getMessage());
         if (isHealthy) {
             log.atInfo().addKeyValue("lock", election.lock()).log("the application is healthy");
         } else {

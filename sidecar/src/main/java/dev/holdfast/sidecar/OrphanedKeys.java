@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  */
 final class OrphanedKeys {
     /** How long a restarted application has to use a lease id that it saved, before the key is released. */
-    private static final Duration TIME_TO_RECLAIM = Duration.ofSeconds(10);
+    private static final Duration RECLAIM_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private final Leases leases;
     private final Clock wallClock;
@@ -26,10 +26,10 @@ final class OrphanedKeys {
         this.wallClock = wallClock;
     }
 
-    void onRestarts(Restarts now) {
-        restarts = now;
-        if (!now.hasAnyRestartedSince(wallClock.instant().minus(TIME_TO_RECLAIM))) {
-            suspects().filter(key -> now.haveAllRestartedSince(lastUse(key))).forEach(KeyLease::abandon);
+    void onRestarts(Restarts updated) {
+        restarts = updated;
+        if (!updated.hasAnyRestartedSince(wallClock.instant().minus(RECLAIM_GRACE_PERIOD))) {
+            keysUnusedSinceRestart().filter(key -> updated.haveAllRestartedSince(lastUsedAt(key))).forEach(KeyLease::abandon);
         }
     }
 
@@ -38,16 +38,16 @@ final class OrphanedKeys {
      * another container may rely on them.
      */
     long count(String lock) {
-        return suspects().filter(key -> key.lock().equals(lock)).count();
+        return keysUnusedSinceRestart().filter(key -> key.lock().equals(lock)).count();
     }
 
-    private Stream<KeyLease> suspects() {
+    private Stream<KeyLease> keysUnusedSinceRestart() {
         return leases.held().stream()
                 .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
-                .filter(key -> restarts.hasAnyRestartedSince(lastUse(key)));
+                .filter(key -> restarts.hasAnyRestartedSince(lastUsedAt(key)));
     }
 
-    private Instant lastUse(KeyLease key) {
+    private Instant lastUsedAt(KeyLease key) {
         return wallClock.instant().minus(key.idleFor());
     }
 }

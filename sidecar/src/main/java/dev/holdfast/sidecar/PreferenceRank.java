@@ -12,51 +12,51 @@ import org.slf4j.LoggerFactory;
 final class PreferenceRank {
 
     private static final Logger log = LoggerFactory.getLogger("config");
-    private static final int NONE = -1;
+    private static final int NO_RANK = -1;
 
     private final String lock;
-    private final IntConsumer onRank;
-    private List<Map<String, String>> prefer = List.of();
-    private Optional<Map<String, String>> labels = Optional.empty();
-    private int rank = NONE;
-    private boolean hasWarned;
+    private final IntConsumer onRankChanged;
+    private List<Map<String, String>> preferredLabels = List.of();
+    private Optional<Map<String, String>> podLabels = Optional.empty();
+    private int rank = NO_RANK;
+    private boolean hasWarnedOfMissingLabels;
 
     /**
-     * Creates an instance that has no rank until the first call of {@link #onPrefer}.
+     * Creates an instance that has no rank until the first call of {@link #setPreferredLabels}.
      *
-     * @param onRank receives the first rank and each later change
+     * @param onRankChanged receives the first rank and each later change
      */
-    PreferenceRank(String lock, IntConsumer onRank) {
+    PreferenceRank(String lock, IntConsumer onRankChanged) {
         this.lock = lock;
-        this.onRank = onRank;
+        this.onRankChanged = onRankChanged;
     }
 
     /**
      * Updates the rank after the pod's labels have changed.
      *
-     * @param now the pod's labels; empty if no labels file is mounted
+     * @param updated the pod's labels; empty if no labels file is mounted
      */
-    void onLabels(Optional<Map<String, String>> now) {
-        labels = now;
-        if (rank != NONE) {
-            onPrefer(prefer);
+    void setLabels(Optional<Map<String, String>> updated) {
+        podLabels = updated;
+        if (rank != NO_RANK) {
+            setPreferredLabels(preferredLabels);
         }
     }
 
-    void onPrefer(List<Map<String, String>> now) {
-        prefer = now;
-        if (labels.isEmpty() && !prefer.isEmpty() && !hasWarned) {
-            hasWarned = true;
+    void setPreferredLabels(List<Map<String, String>> updated) {
+        preferredLabels = updated;
+        if (podLabels.isEmpty() && !preferredLabels.isEmpty() && !hasWarnedOfMissingLabels) {
+            hasWarnedOfMissingLabels = true;
             log.atWarn()
                     .addKeyValue("lock", lock)
                     .log(
                             "this pod has no file with its labels, so it comes last for spec.prefer; restart the workload's pods to mount it");
         }
         int before = rank;
-        rank = Preference.rank(prefer, labels.orElse(Map.of()));
+        rank = Preference.rank(preferredLabels, podLabels.orElse(Map.of()));
         if (before != rank) {
-            onRank.accept(rank);
-            if (before != NONE || !prefer.isEmpty()) {
+            onRankChanged.accept(rank);
+            if (before != NO_RANK || !preferredLabels.isEmpty()) {
                 log.atInfo()
                         .addKeyValue("lock", lock)
                         .addKeyValue("rank", rank)

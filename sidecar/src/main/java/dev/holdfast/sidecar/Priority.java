@@ -31,97 +31,97 @@ final class Priority {
     private static final Logger log = LoggerFactory.getLogger("application");
 
     /** How often an idle holder checks for a pod that is waiting for the lock. */
-    private static final long CHECK_PERIOD = Duration.ofMillis(1500).toNanos();
+    private static final long WAITER_CHECK_INTERVAL_NANOS = Duration.ofMillis(1500).toNanos();
 
     private final Election election;
     private final Environment environment;
-    private final Runnable onFlags;
+    private final Runnable onFlagsChanged;
 
     /**
      * Whether the application's behavior can lower the priority or cause a hand-over. False with {@code WhenHeld},
      * where the containers would keep running without the lock.
      */
-    private final boolean judgesApplication;
+    private final boolean appliesApplicationRules;
 
     private Optional<IdleUntil> idleUntil = Optional.empty();
-    private Standing ofPod = Standing.WORKS;
-    private WorkerReport workers = WorkerReport.FIRST;
-    private boolean isStarved;
+    private Standing podPriority = Standing.WORKS;
+    private WorkerReport workerReport = WorkerReport.FIRST;
+    private boolean isCpuStarved;
     private boolean isUnreachable;
     private boolean wasNeverReady;
     private boolean hasHandOverTimeout;
-    private boolean isCheckPending;
+    private boolean isWaiterCheckPending;
     private volatile Set<Flag> flags = Set.of();
 
     /**
      * Creates the priority. Call it before the election starts.
      *
-     * @param onFlags runs after each change of {@link #flags}, on any thread
+     * @param onFlagsChanged runs after each change of {@link #flags}, on any thread
      */
-    Priority(Election election, StartPolicy start, Environment environment, Runnable onFlags) {
+    Priority(Election election, StartPolicy start, Environment environment, Runnable onFlagsChanged) {
         this.election = election;
         this.environment = environment;
-        this.onFlags = onFlags;
-        this.judgesApplication = !start.mayWorkWithoutPolling();
+        this.onFlagsChanged = onFlagsChanged;
+        this.appliesApplicationRules = !start.mayWorkWithoutPolling();
         election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired) {
-                checkLater();
+                scheduleWaiterCheck();
             }
         });
     }
 
-    synchronized void onSettings(Optional<IdleUntil> now) {
-        idleUntil = now.filter(_ -> judgesApplication);
-        apply();
-        checkLater();
+    synchronized void setIdleUntil(Optional<IdleUntil> updated) {
+        idleUntil = updated.filter(_ -> appliesApplicationRules);
+        publishPriorityAndFlags();
+        scheduleWaiterCheck();
     }
 
     /** Records whether the lock sets a hand-over timeout. This affects only {@link #flags}, not the priority. */
-    synchronized void onHandOverTimeout(boolean isSet) {
+    synchronized void setHasHandOverTimeout(boolean isSet) {
         hasHandOverTimeout = isSet;
-        apply();
+        publishPriorityAndFlags();
     }
 
     /** Sets the priority that follows from the state of the pod's containers. */
-    synchronized void onPod(Standing now) {
-        ofPod = now;
-        apply();
+    synchronized void setPodPriority(Standing updated) {
+        podPriority = updated;
+        publishPriorityAndFlags();
     }
 
     /**
      * Records whether the pod has ever been ready. Until the first call it is assumed to have been, because the API
      * server may be down.
      */
-    synchronized void onReadiness(boolean hasBeenReady) {
+    synchronized void setHasBeenReady(boolean hasBeenReady) {
         wasNeverReady = !hasBeenReady;
-        apply();
+        publishPriorityAndFlags();
     }
 
-    synchronized void onWorkers(WorkerReport report) {
-        workers = report;
-        apply();
+    synchronized void onWorkerReport(WorkerReport report) {
+        workerReport = report;
+        publishPriorityAndFlags();
     }
 
-    synchronized void onStarved(boolean now) {
-        isStarved = now;
-        apply();
+    synchronized void setCpuStarved(boolean updated) {
+        isCpuStarved = updated;
+        publishPriorityAndFlags();
     }
 
     /**
      * Records whether the operator has marked this pod as unreachable; see {@link UnreachableWatch}. With
      * {@code WhenHeld}, that only lets other standbys go first, and causes no hand-over.
      */
-    synchronized void onUnreachable(boolean now) {
-        isUnreachable = now;
-        apply();
+    synchronized void setUnreachable(boolean updated) {
+        isUnreachable = updated;
+        publishPriorityAndFlags();
     }
 
     /** Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. */
     synchronized void yieldToReachablePod() {
-        if (judgesApplication) {
+        if (appliesApplicationRules) {
             election.term()
                     .filter(term -> !term.isHandingOver())
-                    .ifPresent(term -> election.isBetterWaiting(whileUnreachable())
+                    .ifPresent(term -> election.isBetterWaiting(maxPriorityWhileUnreachable())
                             .thenAccept(waits -> election.handOver(term.fencingToken(), "", () -> waits)));
         }
     }
@@ -130,8 +130,8 @@ final class Priority {
      * The highest priority that this pod can have while it is unreachable. It gets no traffic then, so with
      * {@code exposure} it counts as failing. Without {@code exposure} it may still work, so it ranks above an idle pod.
      */
-    private Standing whileUnreachable() {
-        return isIdleUntil(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
+    private Standing maxPriorityWhileUnreachable() {
+        return hasIdleCondition(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
     }
 
     /**
@@ -145,80 +145,80 @@ final class Priority {
      * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, where a
      * standby's readiness is meaningless.
      */
-    synchronized boolean awaitsReadiness() {
-        return isIdleUntil(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
+    synchronized boolean isIdleUntilReady() {
+        return hasIdleCondition(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
     }
 
-    private boolean awaitsRequest() {
-        return isIdleUntil(IdleUntil.Asked) && workers.demand() == Demand.NONE;
+    private boolean isIdleUntilRequested() {
+        return hasIdleCondition(IdleUntil.Asked) && workerReport.demand() == Demand.NONE;
     }
 
     /**
      * Whether this pod's application is steadily waiting for the lock, so that an idle holder should hand over to it.
      */
-    private boolean waits() {
-        return isIdleUntil(IdleUntil.Asked) && workers.demand() == Demand.STEADY;
+    private boolean isWaitingForLock() {
+        return hasIdleCondition(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
     }
 
-    private boolean isIdleUntil(IdleUntil sign) {
-        return idleUntil.equals(Optional.of(sign));
+    private boolean hasIdleCondition(IdleUntil condition) {
+        return idleUntil.equals(Optional.of(condition));
     }
 
-    private Standing decide() {
-        if (ofPod == Standing.LEAVING || ofPod == Standing.FAILING) {
-            return ofPod;
+    private Standing computePriority() {
+        if (podPriority == Standing.LEAVING || podPriority == Standing.FAILING) {
+            return podPriority;
         }
-        if (judgesApplication && workers.haveGone()) {
+        if (appliesApplicationRules && workerReport.haveGone()) {
             return Standing.FAILING;
         }
-        if (ofPod == Standing.STARTING) {
+        if (podPriority == Standing.STARTING) {
             // A pod that already waits for the lock but still counts as starting has crashed before. It must
             // nevertheless rank above an idle pod.
-            return waits() ? Standing.DEGRADED : Standing.STARTING;
+            return isWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
         }
-        if (awaitsRequest() || awaitsReadiness()) {
+        if (isIdleUntilRequested() || isIdleUntilReady()) {
             return Standing.IDLE;
         }
-        boolean isUnreliable = workers.isCrashLooping() || workers.hasFailedToStart();
-        return isStarved || (judgesApplication && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
+        boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasFailedToStart();
+        return isCpuStarved || (appliesApplicationRules && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
     }
 
-    private boolean shows(Flag flag) {
+    private boolean isFlagSet(Flag flag) {
         return switch (flag) {
-            case WITHOUT_WORKER -> workers.status() == Status.ABSENT;
-            case FAILING -> ofPod == Standing.FAILING;
-            case NEVER_ASKED -> judgesApplication && workers.demand() == Demand.NONE;
-            case ASKING -> waits() || workers.status() == Status.PRESENT;
+            case WITHOUT_WORKER -> workerReport.status() == Status.ABSENT;
+            case FAILING -> podPriority == Standing.FAILING;
+            case NEVER_ASKED -> appliesApplicationRules && workerReport.demand() == Demand.NONE;
+            case ASKING -> isWaitingForLock() || workerReport.status() == Status.PRESENT;
             case HAND_OVER_TIMEOUT -> hasHandOverTimeout;
             case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
         };
     }
 
-    private void apply() {
-        Standing best = isUnreachable ? whileUnreachable() : Standing.WORKS;
-        election.stand(Collections.max(List.of(decide(), best)), waits());
-        Set<Flag> now = Stream.of(Flag.values()).filter(this::shows).collect(Collectors.toUnmodifiableSet());
-        if (!now.equals(flags)) {
-            flags = now;
-            environment.after(0, onFlags); // Deferred: PodConditions calls this class under its own monitor.
+    private void publishPriorityAndFlags() {
+        Standing best = isUnreachable ? maxPriorityWhileUnreachable() : Standing.WORKS;
+        election.stand(Collections.max(List.of(computePriority(), best)), isWaitingForLock());
+        Set<Flag> updated = Stream.of(Flag.values()).filter(this::isFlagSet).collect(Collectors.toUnmodifiableSet());
+        if (!updated.equals(flags)) {
+            flags = updated;
+            environment.after(0, onFlagsChanged); // Deferred: PodConditions calls this class under its own monitor.
         }
     }
 
     /** The current term, if the application has never requested the lock and no hand-over has begun. */
     private synchronized Optional<ActiveTerm> idleTerm() {
-        return election.term().filter(term -> awaitsRequest() && !term.isHandingOver());
+        return election.term().filter(term -> isIdleUntilRequested() && !term.isHandingOver());
     }
 
     /**
      * Schedules a check for a waiting pod if this pod is an idle holder. The checks of all locks are aligned to the
      * same instants, so that the process wakes up only once per interval.
      */
-    private synchronized void checkLater() {
-        if (!isCheckPending && idleTerm().isPresent()) {
-            isCheckPending = true;
+    private synchronized void scheduleWaiterCheck() {
+        if (!isWaiterCheckPending && idleTerm().isPresent()) {
+            isWaiterCheckPending = true;
             environment.after(
-                    CHECK_PERIOD - Math.floorMod(environment.now().monotonic(), CHECK_PERIOD),
-                    () -> election.findRequestingWaiter().thenAccept(this::onChecked));
+                    WAITER_CHECK_INTERVAL_NANOS - Math.floorMod(environment.now().monotonic(), WAITER_CHECK_INTERVAL_NANOS),
+                    () -> election.findRequestingWaiter().thenAccept(this::onWaiterCheckResult));
         }
     }
 
@@ -226,18 +226,18 @@ final class Priority {
      * Hands over to the waiting pod that the check has found, if any. The hand-over names that pod as the successor,
      * because an idle pod with an older sidecar also has the highest priority.
      */
-    private synchronized void onChecked(Optional<String> waiter) {
+    private synchronized void onWaiterCheckResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> idleTerm()
-                .ifPresent(term -> election.handOver(term.fencingToken(), successor, () -> yieldsTo(successor))));
-        isCheckPending = false;
-        checkLater();
+                .ifPresent(term -> election.handOver(term.fencingToken(), successor, () -> confirmIdleHandOver(successor))));
+        isWaiterCheckPending = false;
+        scheduleWaiterCheck();
     }
 
     /**
      * Confirms and logs the hand-over of an idle term. Returns false if the term is no longer idle: the application may
      * have requested the lock since the check, and started to work.
      */
-    private boolean yieldsTo(String successor) {
+    private boolean confirmIdleHandOver(String successor) {
         if (idleTerm().isEmpty()) {
             return false;
         }

@@ -24,22 +24,22 @@ final class ServedLeader implements ServedLock {
     private static final Logger log = LoggerFactory.getLogger("config");
 
     private final Election election;
-    private final PreferenceRank rank;
+    private final PreferenceRank preferenceRank;
     private final StartPolicy startPolicy;
-    private final Runnable onHealthy;
+    private final Runnable onHealthCheckPassed;
     private volatile LockConfig config;
     private volatile @Nullable ApplicationProbe probe;
     private volatile boolean isResumed;
     private final Priority priority;
 
-    /** @param onHealthy runs after each health check that succeeds */
-    ServedLeader(Election election, Priority priority, LockConfig config, StartPolicy startPolicy, Runnable onHealthy) {
+    /** @param onHealthCheckPassed runs after each health check that succeeds */
+    ServedLeader(Election election, Priority priority, LockConfig config, StartPolicy startPolicy, Runnable onHealthCheckPassed) {
         this.election = election;
-        this.rank = new PreferenceRank(election.lock(), election::prefer);
+        this.preferenceRank = new PreferenceRank(election.lock(), election::prefer);
         this.priority = priority;
         this.config = config;
         this.startPolicy = startPolicy;
-        this.onHealthy = onHealthy;
+        this.onHealthCheckPassed = onHealthCheckPassed;
         election.setHandOverTimeout(config.handOverTimeout()); // A resumed hand-over needs this before start().
     }
 
@@ -48,7 +48,7 @@ final class ServedLeader implements ServedLock {
     }
 
     /** The uid of the lock's node set, which is immutable while this process runs. */
-    String nodeSet() {
+    String nodeSetUid() {
         return config.nodeSet().uid();
     }
 
@@ -76,9 +76,9 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void start() {
         election.suspend(config.suspend());
-        rank.onPrefer(config.prefer());
-        priority.onSettings(config.idleUntil());
-        priority.onHandOverTimeout(config.handOverTimeout().isPresent());
+        preferenceRank.setPreferredLabels(config.prefer());
+        priority.setIdleUntil(config.idleUntil());
+        priority.setHasHandOverTimeout(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
             boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || isResumed;
             election.allow(Condition.HEALTHY, presumedHealthy);
@@ -88,41 +88,41 @@ final class ServedLeader implements ServedLock {
     }
 
     @Override
-    public synchronized void change(LockConfig before, LockConfig now) {
-        config = now;
+    public synchronized void applyConfigChange(LockConfig before, LockConfig updated) {
+        config = updated;
         // Suspending starts no hand-over. The operator requests that, because it knows which holders may be asked.
-        election.suspend(now.suspend());
-        rank.onPrefer(now.prefer());
-        priority.onSettings(now.idleUntil());
-        election.setHandOverTimeout(now.handOverTimeout());
-        priority.onHandOverTimeout(now.handOverTimeout().isPresent());
-        if (!now.lock().equals(before.lock())) {
-            election.change(now.lock());
+        election.suspend(updated.suspend());
+        preferenceRank.setPreferredLabels(updated.prefer());
+        priority.setIdleUntil(updated.idleUntil());
+        election.setHandOverTimeout(updated.handOverTimeout());
+        priority.setHasHandOverTimeout(updated.handOverTimeout().isPresent());
+        if (!updated.lock().equals(before.lock())) {
+            election.change(updated.lock());
         }
-        if (!now.appHealth().equals(before.appHealth())) {
-            changeHealth(now.appHealth());
+        if (!updated.appHealth().equals(before.appHealth())) {
+            applyHealthCheckChange(updated.appHealth());
         }
     }
 
-    private void changeHealth(Optional<AppHealth> now) {
-        if (now.isEmpty()) {
+    private void applyHealthCheckChange(Optional<AppHealth> updated) {
+        if (updated.isEmpty()) {
             stopProbe();
             election.allow(Condition.HEALTHY, true);
         } else if (probe != null) {
-            probe.change(now.get());
+            probe.updateSettings(updated.get());
         } else {
             // This pod may lead already. It keeps the lock until the probe reports the application as unhealthy.
-            startProbe(now.get(), true);
+            startProbe(updated.get(), true);
         }
     }
 
     private void startProbe(AppHealth health, boolean presumedHealthy) {
-        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::meansStarting, onHealthy);
+        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::meansStarting, onHealthCheckPassed);
         probe.start();
     }
 
-    Optional<String> whyUnhealthy() {
-        return Optional.ofNullable(probe).flatMap(ApplicationProbe::whyUnhealthy);
+    Optional<String> unhealthyReason() {
+        return Optional.ofNullable(probe).flatMap(ApplicationProbe::unhealthyReason);
     }
 
     synchronized void stopProbe() {
@@ -137,8 +137,8 @@ final class ServedLeader implements ServedLock {
      *
      * @param labels the pod's labels; empty if no labels file is mounted
      */
-    synchronized void onLabels(Optional<Map<String, String>> labels) {
-        rank.onLabels(labels);
+    synchronized void onLabelsChanged(Optional<Map<String, String>> labels) {
+        preferenceRank.setLabels(labels);
     }
 
     /**
@@ -151,7 +151,7 @@ final class ServedLeader implements ServedLock {
 
     /** Starts a requested hand-over. Does nothing unless this pod leads with the request's fencing token. */
     void handOver(ResignRequest request) {
-        String successor = successor(request);
+        String successor = resolveSuccessor(request);
         log.atInfo()
                 .addKeyValue("lock", name())
                 .addKeyValue("fencingToken", request.token())
@@ -170,11 +170,11 @@ final class ServedLeader implements ServedLock {
     /**
      * Makes the request's successor the preferred next holder whenever this term ends, without starting a hand-over.
      */
-    void nameSuccessor(ResignRequest request) {
-        election.nameSuccessor(request.token(), successor(request));
+    void setPreferredSuccessor(ResignRequest request) {
+        election.nameSuccessor(request.token(), resolveSuccessor(request));
     }
 
-    private String successor(ResignRequest request) {
+    private String resolveSuccessor(ResignRequest request) {
         return config.sharing()
                 .map(sharing -> sharing.successor(request.successor()))
                 .orElse(request.successor());

@@ -26,10 +26,10 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
      *
      * @throws IllegalArgumentException if the settings cannot be used
      */
-    void change(LockConfig before, LockConfig now);
+    void applyConfigChange(LockConfig before, LockConfig updated);
 
     /** Stops acquiring shards, because this process is about to exit. */
-    default void takeNoMore() {}
+    default void stopAcquiring() {}
 
     /**
      * Removes this pod from the lock's shard roster. Call it before the {@link #elections} stop, so that each shard
@@ -37,7 +37,7 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
      *
      * @return a future that completes when the roster is updated, or at once if the lock has no roster
      */
-    default CompletableFuture<Void> leave() {
+    default CompletableFuture<Void> leaveRoster() {
         return CompletableFuture.completedFuture(null);
     }
 

@@ -38,13 +38,13 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     private static final Logger log = LoggerFactory.getLogger("config");
 
     /** The locks of the given type. */
-    <T extends ServedLock> Stream<T> only(Class<T> mode) {
+    <T extends ServedLock> Stream<T> ofType(Class<T> mode) {
         return all.stream().filter(mode::isInstance).map(mode::cast);
     }
 
     /** The elections of the locks of mode Leader. */
-    List<Election> leaders() {
-        return only(ServedLeader.class).map(ServedLeader::election).toList();
+    List<Election> leaderElections() {
+        return ofType(ServedLeader.class).map(ServedLeader::election).toList();
     }
 
     /** The elections of all Leader locks and all shards. */
@@ -54,38 +54,38 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
 
     /** Resumes the leases that the previous sidecar process saved. It does not wait for Redis. */
     SavedState.Resumed resume(SidecarMetrics metrics) {
-        List<String> led = new ArrayList<>();
+        List<String> resumedLeaderLocks = new ArrayList<>();
         long keys = 0;
         long shards = 0;
         for (ServedLock lock : all) {
             long resumed = lock.resume();
             metrics.resumed(lock.name(), resumed);
             switch (lock) {
-                case ServedLeader _ when resumed > 0 -> led.add(lock.name());
+                case ServedLeader _ when resumed > 0 -> resumedLeaderLocks.add(lock.name());
                 case ServedLeader _ -> {}
                 case ServedMutex _ -> keys += resumed;
                 case ServedShards _ -> shards += resumed;
             }
         }
-        return new SavedState.Resumed(led, keys, shards);
+        return new SavedState.Resumed(resumedLeaderLocks, keys, shards);
     }
 
     void start() {
-        List<Shards> sharded = only(ServedShards.class)
+        List<Shards> sharded = ofType(ServedShards.class)
                 .map(ServedShards::shards)
                 .sorted(Comparator.comparing(Shards::lock))
                 .toList();
         if (sharded.size() > 1) {
-            sharded.forEach(lock -> lock.observe(() -> spread(sharded)));
-            spread(sharded);
+            sharded.forEach(lock -> lock.observe(() -> balanceAcrossLocks(sharded)));
+            balanceAcrossLocks(sharded);
         }
         all.forEach(ServedLock::start);
     }
 
     /** Starts one {@link UnreachableWatch} for each node set that has Leader locks. */
-    void watchUnreachable(PodConditions pod, Environment environment) {
-        only(ServedLeader.class)
-                .collect(groupingBy(ServedLeader::nodeSet, toMap(ServedLeader::name, ServedLeader::priority)))
+    void startUnreachableWatches(PodConditions pod, Environment environment) {
+        ofType(ServedLeader.class)
+                .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
                     Roster roster = Objects.requireNonNull(engines.get(uid)).unreachableMarksRoster();
                     new UnreachableWatch(roster, pod::reportAgain, environment, locks).start();
@@ -93,7 +93,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Gives each Shards lock an offset, so that the total number of shards is balanced across the pods. */
-    private static void spread(List<Shards> locks) {
+    private static void balanceAcrossLocks(List<Shards> locks) {
         int earlier = 0;
         for (Shards lock : locks) {
             lock.spreadAfter(earlier);
@@ -102,21 +102,21 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Applies changed settings, or throws an {@link IllegalArgumentException} that says why they cannot be used. */
-    void change(LockConfig before, LockConfig now) {
-        String name = now.lock().name();
-        if (!now.sharing().equals(before.sharing())) {
-            now.sharing().ifPresent(sharing -> share(now, sharing));
+    void applyConfigChange(LockConfig before, LockConfig updated) {
+        String name = updated.lock().name();
+        if (!updated.sharing().equals(before.sharing())) {
+            updated.sharing().ifPresent(sharing -> applyClusterChange(updated, sharing));
         }
-        all.stream().filter(lock -> lock.name().equals(name)).forEach(lock -> lock.change(before, now));
+        all.stream().filter(lock -> lock.name().equals(name)).forEach(lock -> lock.applyConfigChange(before, updated));
         log.atInfo()
                 .addKeyValue("lock", name)
-                .addKeyValue("leaseDuration", now.lock().leaseDuration())
-                .addKeyValue("lockDelay", now.lock().lockDelay())
+                .addKeyValue("leaseDuration", updated.lock().leaseDuration())
+                .addKeyValue("lockDelay", updated.lock().lockDelay())
                 .addKeyValue(
-                        "maxHold", now.lock().maxHold().map(Object::toString).orElse("none"))
-                .addKeyValue("holders", now.lock().holders())
-                .addKeyValue("appHealth", now.appHealth().isPresent())
-                .addKeyValue("suspend", now.suspend())
+                        "maxHold", updated.lock().maxHold().map(Object::toString).orElse("none"))
+                .addKeyValue("holders", updated.lock().holders())
+                .addKeyValue("appHealth", updated.appHealth().isPresent())
+                .addKeyValue("suspend", updated.suspend())
                 .log("settings have changed");
     }
 
@@ -124,7 +124,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
      * Applies a changed list of the clusters that share a node set. All locks of the set use one engine and carry the
      * same list, so the calls for the second and later locks have no effect.
      */
-    private void share(LockConfig lock, Sharing sharing) {
+    private void applyClusterChange(LockConfig lock, Sharing sharing) {
         Objects.requireNonNull(engines.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
         log.atInfo()
                 .addKeyValue("lock", lock.lock().name())
@@ -132,47 +132,47 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .log("clusters have changed");
     }
 
-    void onLabels(Optional<Map<String, String>> labels) {
-        only(ServedLeader.class).forEach(lock -> lock.onLabels(labels));
+    void onLabelsChanged(Optional<Map<String, String>> labels) {
+        ofType(ServedLeader.class).forEach(lock -> lock.onLabelsChanged(labels));
     }
 
     /** Sets, for all Leader locks, the priority that follows from the state of this pod's containers. */
-    void setPriority(Standing ofPod) {
-        only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
+    void setPodPriority(Standing podPriority) {
+        ofType(ServedLeader.class).forEach(lock -> lock.priority().setPodPriority(podPriority));
     }
 
-    void onReadiness(boolean hasBeenReady) {
-        only(ServedLeader.class).forEach(lock -> lock.priority().onReadiness(hasBeenReady));
+    void setHasBeenReady(boolean hasBeenReady) {
+        ofType(ServedLeader.class).forEach(lock -> lock.priority().setHasBeenReady(hasBeenReady));
     }
 
-    boolean awaitsReadiness() {
-        return only(ServedLeader.class).anyMatch(lock -> lock.priority().awaitsReadiness());
+    boolean isAnyIdleUntilReady() {
+        return ofType(ServedLeader.class).anyMatch(lock -> lock.priority().isIdleUntilReady());
     }
 
-    void onWorkers(String name, WorkerReport report) {
-        leader(name).ifPresent(lock -> lock.priority().onWorkers(report));
+    void onWorkerReport(String name, WorkerReport report) {
+        findLeaderLock(name).ifPresent(lock -> lock.priority().onWorkerReport(report));
     }
 
-    Optional<String> whyUnhealthy(String name) {
-        return leader(name).flatMap(ServedLeader::whyUnhealthy);
+    Optional<String> unhealthyReason(String name) {
+        return findLeaderLock(name).flatMap(ServedLeader::unhealthyReason);
     }
 
     void handOver(String name, ResignRequest request) {
-        leader(name).ifPresent(lock -> lock.handOver(request));
+        findLeaderLock(name).ifPresent(lock -> lock.handOver(request));
     }
 
-    void nameSuccessor(String name, ResignRequest request) {
-        leader(name).ifPresent(lock -> lock.nameSuccessor(request));
+    void setPreferredSuccessor(String name, ResignRequest request) {
+        findLeaderLock(name).ifPresent(lock -> lock.setPreferredSuccessor(request));
     }
 
-    private Optional<ServedLeader> leader(String name) {
-        return only(ServedLeader.class).filter(lock -> lock.name().equals(name)).findAny();
+    private Optional<ServedLeader> findLeaderLock(String name) {
+        return ofType(ServedLeader.class).filter(lock -> lock.name().equals(name)).findAny();
     }
 
-    /** Starts to hand over all locks and shards. The future completes when every {@link ServedLock#leave} has. */
+    /** Starts to hand over all locks and shards. The future completes when every {@link ServedLock#leaveRoster} has. */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
         CompletableFuture<Void> gone =
-                CompletableFuture.allOf(all.stream().map(ServedLock::leave).toArray(CompletableFuture[]::new));
+                CompletableFuture.allOf(all.stream().map(ServedLock::leaveRoster).toArray(CompletableFuture[]::new));
         elections().forEach(stopElection);
         return gone;
     }

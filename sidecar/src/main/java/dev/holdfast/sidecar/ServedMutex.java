@@ -28,8 +28,8 @@ record ServedMutex(Mutex mutex) implements ServedLock {
     }
 
     @Override
-    public void change(LockConfig before, LockConfig now) {
-        mutex.limitLeases(now.longestKeyLease());
-        mutex.change(now.lock());
+    public void applyConfigChange(LockConfig before, LockConfig updated) {
+        mutex.limitLeases(updated.longestKeyLease());
+        mutex.change(updated.lock());
     }
 }

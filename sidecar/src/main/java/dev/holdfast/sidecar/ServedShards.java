@@ -10,9 +10,9 @@ import java.util.function.IntConsumer;
 /**
  * A Shards lock that this sidecar serves.
  *
- * @param onNextShards confirms to the operator that this pod is ready for the shard count {@link LockConfig#nextShards}
+ * @param confirmResize confirms to the operator that this pod is ready for the shard count {@link LockConfig#nextShards}
  */
-record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLock {
+record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedLock {
 
     @Override
     public String name() {
@@ -38,25 +38,25 @@ record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLo
     }
 
     @Override
-    public void change(LockConfig before, LockConfig now) {
-        if (!now.lock().equals(before.lock())) {
-            shards.change(now.lock());
+    public void applyConfigChange(LockConfig before, LockConfig updated) {
+        if (!updated.lock().equals(before.lock())) {
+            shards.change(updated.lock());
         }
-        shards.setHandOverTimeout(now.handOverTimeout());
-        shards.expectResize(now.nextShards() > 0);
+        shards.setHandOverTimeout(updated.handOverTimeout());
+        shards.expectResize(updated.nextShards() > 0);
         // Resize before lifting a pause. Otherwise the pod would briefly rejoin with the old shard count.
-        shards.resize(now.shards());
-        shards.suspend(now.suspend());
-        onNextShards.accept(now.nextShards());
+        shards.resize(updated.shards());
+        shards.suspend(updated.suspend());
+        confirmResize.accept(updated.nextShards());
     }
 
     @Override
-    public void takeNoMore() {
+    public void stopAcquiring() {
         shards.takeNoMore();
     }
 
     @Override
-    public CompletableFuture<Void> leave() {
+    public CompletableFuture<Void> leaveRoster() {
         return shards.stop();
     }
 

@@ -35,56 +35,56 @@ record Shutdown(
         ServedLocks locks,
         Leases leases,
         Optional<PodConditions> conditions,
-        PodEnd end,
-        SavedState state,
+        PodEnd podTermination,
+        SavedState savedState,
         StartPolicy startPolicy) {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
     /** How long shutdown waits for the Kubernetes API server, counted from SIGTERM. */
-    private static final Duration CONDITION_PATIENCE = Duration.ofSeconds(1);
+    private static final Duration API_SERVER_TIMEOUT = Duration.ofSeconds(1);
 
     /** How much longer shutdown waits for a slow API server, to learn whether only the sidecar is being replaced. */
-    private static final Duration SLOW_RESPONSE = Duration.ofSeconds(4);
+    private static final Duration SLOW_API_SERVER_EXTRA_TIMEOUT = Duration.ofSeconds(4);
 
     /** The approximate time from this process's exit until the kubelet reports that the pod has terminated. */
-    private static final Duration KUBELET_REPORT = Duration.ofSeconds(1);
+    private static final Duration KUBELET_REPORT_DELAY = Duration.ofSeconds(1);
 
     /** How long a shutdown waits for the Redis nodes after the releases. */
-    private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
+    private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(2);
 
     /** How long shutdown waits for this pod to be removed from the shard rosters. Failing that, its entries expire. */
-    private static final Duration ROSTER_PATIENCE = Duration.ofMillis(500);
+    private static final Duration ROSTER_LEAVE_TIMEOUT = Duration.ofMillis(500);
 
-    private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
+    private static final Duration INITIAL_POD_POLL_DELAY = Duration.ofMillis(100);
 
     /** How long a sidecar restart waits for each standby election to leave the lock's wait queue. */
-    private static final Duration QUEUE_PATIENCE = Duration.ofMillis(100);
+    private static final Duration QUEUE_LEAVE_TIMEOUT = Duration.ofMillis(100);
 
     /**
      * Runs the shutdown, and blocks until the process may exit.
      *
-     * @param signal when SIGTERM arrived
-     * @param hasAskedForRestart whether this process has failed its liveness probe on purpose
+     * @param sigtermAt when SIGTERM arrived
+     * @param hasRequestedRestart whether this process has failed its liveness probe on purpose
      */
-    void run(Tick signal, boolean hasAskedForRestart) {
-        locks.only(ServedLeader.class).forEach(ServedLeader::stopProbe);
+    void run(Tick sigtermAt, boolean hasRequestedRestart) {
+        locks.ofType(ServedLeader.class).forEach(ServedLeader::stopProbe);
         boolean holds =
-                locks.elections().anyMatch(Shutdown::leads) || !leases.held().isEmpty();
+                locks.elections().anyMatch(Shutdown::isLeading) || !leases.held().isEmpty();
         if (holds
                 && conditions.isPresent()
-                && isOnlySidecarReplaced(conditions.get(), hasAskedForRestart, signal)
-                && state.prepareRestart()) {
-            leaveToNextProcess();
+                && isOnlySidecarReplaced(conditions.get(), hasRequestedRestart, sigtermAt)
+                && savedState.prepareRestart()) {
+            prepareSidecarRestart();
         } else {
-            handOver(signal);
-            if (end.isPodEnding()) {
-                state.delete();
+            handOverAll(sigtermAt);
+            if (podTermination.isPodEnding()) {
+                savedState.delete();
             }
         }
     }
 
-    private static boolean leads(Election election) {
+    private static boolean isLeading(Election election) {
         return election.leadership() instanceof Leadership.Leading;
     }
 
@@ -92,19 +92,19 @@ record Shutdown(
      * Asks the API server whether only the sidecar container is being replaced. A CPU-starved process needs seconds for
      * one request, so the wait is extended unless a request has failed or leases are not saved.
      */
-    private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasAskedForRestart, Tick signal) {
+    private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasRequestedRestart, Tick sigtermAt) {
         long failures = pod.failures();
-        CompletableFuture<Boolean> response = end.isOnlySidecarReplaced(hasAskedForRestart);
-        return isTrueInTime(response.copy(), signal)
+        CompletableFuture<Boolean> response = podTermination.isOnlySidecarReplaced(hasRequestedRestart);
+        return awaitApiServerResult(response.copy(), sigtermAt)
                 || (pod.failures() == failures
-                        && state.isSaved()
-                        && response.completeOnTimeout(false, SLOW_RESPONSE.toMillis(), TimeUnit.MILLISECONDS)
+                        && savedState.isSaved()
+                        && response.completeOnTimeout(false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                                 .join());
     }
 
-    /** Waits for the API server's result until {@link #CONDITION_PATIENCE} after the signal; false on timeout. */
-    private boolean isTrueInTime(CompletableFuture<Boolean> ofApiServer, Tick signal) {
-        long left = CONDITION_PATIENCE.toNanos() - environment.now().leastSince(signal);
+    /** Waits for the API server's result until {@link #API_SERVER_TIMEOUT} after the signal; false on timeout. */
+    private boolean awaitApiServerResult(CompletableFuture<Boolean> ofApiServer, Tick sigtermAt) {
+        long left = API_SERVER_TIMEOUT.toNanos() - environment.now().leastSince(sigtermAt);
         return ofApiServer.completeOnTimeout(false, left, TimeUnit.NANOSECONDS).join();
     }
 
@@ -112,16 +112,16 @@ record Shutdown(
      * Prepares the held leases to be resumed by the next sidecar process. It releases nothing, and leaves the pod
      * conditions of held locks unchanged. It closes no engine, because that would end the saved leases.
      */
-    private void leaveToNextProcess() {
+    private void prepareSidecarRestart() {
         // Stop acquiring. A lock acquired now would sit unused until the next sidecar starts, although another pod
         // could work.
         leases.refuseAll();
-        locks.all().forEach(ServedLock::takeNoMore);
+        locks.all().forEach(ServedLock::stopAcquiring);
         List<Election> following =
-                locks.elections().filter(election -> !leads(election)).toList();
+                locks.elections().filter(election -> !isLeading(election)).toList();
         following.forEach(Election::stop);
-        following.forEach(election -> election.await(QUEUE_PATIENCE));
-        state.renew();
+        following.forEach(election -> election.await(QUEUE_LEAVE_TIMEOUT));
+        savedState.renew();
         log.info("only the sidecar is replaced; the next process resumes the leases");
     }
 
@@ -131,40 +131,40 @@ record Shutdown(
      * process keeps serving the application until the last granted validity has ended and the kubelet has killed the
      * application. The Redis nodes are given that deadline, in case this process dies earlier.
      */
-    private void handOver(Tick signal) {
+    private void handOverAll(Tick sigtermAt) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
-        CompletableFuture<Void> gone = locks.stop(election -> election.stop(killed));
+        CompletableFuture<Void> rostersLeft = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         CompletableFuture<Boolean> hasEnded = conditions
-                .map(pod -> pod.stop().thenApply(isSo -> isSo && !end.mayBeSignalForNewImage()))
+                .map(pod -> pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayBeSignalForNewImage()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
-        if (isTrueInTime(hasEnded.copy(), signal)) {
+        if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();
         } else {
-            Duration left = end.untilRelease(signal, startPolicy.mayWorkWithoutPolling());
+            Duration left = podTermination.untilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.engines().values().forEach(engine -> engine.expireAfter(left));
-            if (hasEnded.isDone() && !hasEnded.join() && end.isKilledSoon() && outlastsPod()) {
-                serveLastRequests(signal);
+            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKilledSoon() && validityOutlastsPod()) {
+                serveLastRequests(sigtermAt);
                 return;
             }
             // A busy API server may respond after the timeout, but still before the last granted validity ends.
-            hasEnded.thenAccept(isSo -> {
-                if (isSo) {
+            hasEnded.thenAccept(hasExited -> {
+                if (hasExited) {
                     Thread.ofVirtual().name("release").start(this::releaseAll);
                 }
             });
-            conditions.ifPresent(pod -> readAgain(pod, FIRST_PAUSE));
+            conditions.ifPresent(pod -> releaseWhenPodFinishes(pod, INITIAL_POD_POLL_DELAY));
             locks.elections().forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
-            gone.completeOnTimeout(null, ROSTER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+            rostersLeft.completeOnTimeout(null, ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
         Collection<Redlock> engines = locks.engines().values();
         // Draining also releases a lock that the Redis nodes granted just as the signal arrived. Otherwise the next
         // holder would have to wait for that lease to expire.
         CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
-                .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .completeOnTimeout(null, DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
     }
@@ -173,8 +173,8 @@ record Shutdown(
      * Whether validity that was granted before the pod's deletion lasts until after the kubelet is expected to report
      * the pod's termination. Always false while this pod holds keys.
      */
-    private boolean outlastsPod() {
-        Duration reported = end.lastRequests().plus(KUBELET_REPORT);
+    private boolean validityOutlastsPod() {
+        Duration reported = podTermination.lastRequests().plus(KUBELET_REPORT_DELAY);
         return leases.held().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
     }
@@ -184,10 +184,10 @@ record Shutdown(
      * kubelet knows when the application is dead, and it reports that only after the sidecar has exited too. The
      * operator then releases the leases, so exiting early hands them over sooner than waiting for the kill.
      */
-    private void serveLastRequests(Tick signal) {
+    private void serveLastRequests(Tick sigtermAt) {
         log.info(
                 "the validity that the application was given outlasts this pod; the leases end when that validity ends, or when the kubelet reports the end of the pod");
-        pause(end.lastRequests().minusNanos(environment.now().leastSince(signal)));
+        sleep(podTermination.lastRequests().minusNanos(environment.now().leastSince(sigtermAt)));
     }
 
     private void releaseAll() {
@@ -201,9 +201,9 @@ record Shutdown(
 
     private static void release(ServedLock lock) {
         lock.elections().stream()
-                .map(Shutdown::keptFor)
+                .map(Shutdown::releaseDelay)
                 .max(Comparator.naturalOrder())
-                .ifPresent(Shutdown::pause);
+                .ifPresent(Shutdown::sleep);
         lock.release();
     }
 
@@ -213,12 +213,12 @@ record Shutdown(
      * Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for minutes in each
      * rollout.
      */
-    private static Duration keptFor(Election election) {
+    private static Duration releaseDelay(Election election) {
         return Collections.min(
                 List.of(election.promisedFor(), election.settings().lockDelay()));
     }
 
-    private static void pause(Duration time) {
+    private static void sleep(Duration time) {
         new CompletableFuture<Boolean>()
                 .completeOnTimeout(true, time.toNanos(), TimeUnit.NANOSECONDS)
                 .join();
@@ -228,14 +228,14 @@ record Shutdown(
      * Polls the pod with exponential backoff, and releases everything once its containers have finished. When a Job
      * finishes, SIGTERM may arrive before the pod's status reaches the API server.
      */
-    private void readAgain(OwnPod pod, Duration pause) {
+    private void releaseWhenPodFinishes(OwnPod pod, Duration delay) {
         environment.after(
-                pause.toNanos(),
+                delay.toNanos(),
                 () -> pod.read().thenAccept(view -> {
                     if (view.containers() == Containers.FINISHED) {
                         Thread.ofVirtual().name("release").start(this::releaseAll);
                     } else {
-                        readAgain(pod, pause.multipliedBy(2));
+                        releaseWhenPodFinishes(pod, delay.multipliedBy(2));
                     }
                 }));
     }

@@ -65,15 +65,15 @@ public final class SidecarMain {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
-    private static final int BAD_CONFIGURATION = PodContract.EXIT_BAD_CONFIGURATION;
-    private static final int PORT_TAKEN = 3;
-    private static final int BUG = 4;
+    private static final int EXIT_BAD_CONFIGURATION = PodContract.EXIT_BAD_CONFIGURATION;
+    private static final int EXIT_PORT_IN_USE = 3;
+    private static final int EXIT_UNCAUGHT_EXCEPTION = 4;
 
     /** How often Vert.x checks for a blocked event loop. Its default would wake the process every second. */
-    private static final int BLOCKED_CHECK_SECONDS = 10;
+    private static final int BLOCKED_THREAD_CHECK_INTERVAL_SECONDS = 10;
 
     /** Explains why a pod that was copied by {@code kubectl debug} acquires no locks. */
-    private static final String COPY =
+    private static final String DEBUG_COPY_MESSAGE =
             "this pod takes no lock, because it lacks the label holdfast.dev/inject: \"true\","
                     + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
 
@@ -87,34 +87,34 @@ public final class SidecarMain {
      */
     private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
 
-    private final QuorumWait quorumWait = new QuorumWait(environment);
-    private final Map<String, Redlock> nodeSets = new HashMap<>();
+    private final StartupQuorumGate startupQuorumGate = new StartupQuorumGate(environment);
+    private final Map<String, Redlock> enginesByNodeSetUid = new HashMap<>();
     private final ServedLocks locks;
     private final Leases leases;
-    private final SavedState state;
+    private final SavedState savedState;
 
     /** Completes when the API is listening. The Redis connections wait for it, because CPU is scarce at startup. */
-    private final CompletableFuture<Void> serving = new CompletableFuture<>();
+    private final CompletableFuture<Void> apiListening = new CompletableFuture<>();
 
     /**
      * Completes when startup has finished. Shutdown waits for it, so that no election starts after shutdown has stopped
      * them all.
      */
-    private final CompletableFuture<Void> started = new CompletableFuture<>();
+    private final CompletableFuture<Void> startupFinished = new CompletableFuture<>();
 
     private final Vertx vertx;
     private final SidecarMetrics metrics;
-    private final Optional<PodConditions> conditions;
-    private final CpuWatch cpu;
-    private final PodEnd end;
+    private final Optional<PodConditions> podConditions;
+    private final CpuWatch cpuWatch;
+    private final PodEnd podTermination;
     private final PodWatch podWatch;
-    private final ConfigWatch watch;
+    private final ConfigWatch configWatch;
 
     /**
      * The sidecar's HTTP API, set only if a requested hand-over must wait until the application requests the lock or
      * follows its events. That is the case when only the application itself can stop its work after a hand-over.
      */
-    private volatile Optional<ApiServer> unguarded = Optional.empty();
+    private volatile Optional<ApiServer> apiForDelayedHandOvers = Optional.empty();
 
     private SidecarMain(SidecarConfig config, EarlySocket sockets) {
         this.config = config;
@@ -123,26 +123,26 @@ public final class SidecarMain {
         this.metrics = new SidecarMetrics(
                 config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
         this.vertx = startVertx(sockets);
-        this.state = new SavedState(config, Clock.systemUTC());
-        this.conditions = conditions(config.cluster());
-        this.cpu = new CpuWatch(environment, this::onStarved);
-        metrics.addStarvation(cpu::starvedSeconds);
+        this.savedState = new SavedState(config, Clock.systemUTC());
+        this.podConditions = createPodConditions(config.cluster());
+        this.cpuWatch = new CpuWatch(environment, this::onCpuStarvationChanged);
+        metrics.addStarvation(cpuWatch::starvedSeconds);
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
-        this.locks = new ServedLocks(config.locks().stream().map(this::open).toList(), Map.copyOf(nodeSets));
-        conditions.ifPresent(kept -> {
-            metrics.addPodConditionFailures(kept::failures);
-            kept.watchApplication(() -> !leases.held().isEmpty(), this::onRunning);
+        this.locks = new ServedLocks(config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
+        podConditions.ifPresent(maintained -> {
+            metrics.addPodConditionFailures(maintained::failures);
+            maintained.watchApplication(() -> !leases.held().isEmpty(), this::onApplicationRunningChanged);
         });
-        OwnPod pod = conditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
+        OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
         OrphanedKeys orphans = new OrphanedKeys(leases, Clock.systemUTC());
         pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
         metrics.addOrphanedKeys(
-                locks.only(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
-        this.end = new PodEnd(environment, pod, this::onEndKnown);
-        new ReadinessWatch(environment, pod, locks::onReadiness, locks::awaitsReadiness).start();
+                locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
+        this.podTermination = new PodEnd(environment, pod, this::onKillDeadlineKnown);
+        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
         this.podWatch = startPolicy.watch(
-                environment, pod, locks.leaders(), locks::setPriority, conditions.flatMap(_ -> state.unstartedNote()));
-        this.watch = new ConfigWatch(config, locks::change, this::onHandOverRequest, locks::onLabels);
+                environment, pod, locks.leaderElections(), locks::setPodPriority, podConditions.flatMap(_ -> savedState.unstartedNote()));
+        this.configWatch = new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -151,16 +151,16 @@ public final class SidecarMain {
             IO.println("holdfast-sidecar " + version);
             return;
         }
-        Thread.setDefaultUncaughtExceptionHandler(SidecarMain::onBug);
-        cacheNamesBriefly();
+        Thread.setDefaultUncaughtExceptionHandler(SidecarMain::onUncaughtException);
+        shortenDnsCacheTtl();
         try {
             if (List.of(arguments).contains(PodContract.WAIT_ARGUMENT)) {
-                LockWait.await(SidecarConfig.healthPort(System.getenv()));
+                WaitForLocksCommand.await(SidecarConfig.healthPort(System.getenv()));
                 return;
             }
             // Install the handler only now. If a signal ended the wait above with exit code 0, the application would
             // start without its locks.
-            AtomicReference<Runnable> onSignal = exitInOrderAfterSignal();
+            AtomicReference<Runnable> onSignal = installShutdownHook();
             EarlySocket sockets =
                     EarlySocket.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
@@ -168,9 +168,9 @@ public final class SidecarMain {
             SidecarMain sidecar = new SidecarMain(config, sockets);
             onSignal.set(sidecar::stop);
             sidecar.serve();
-            sidecar.started.complete(null);
+            sidecar.startupFinished.complete(null);
         } catch (IllegalArgumentException e) {
-            fail(String.valueOf(e.getMessage()), BAD_CONFIGURATION);
+            logAndExit(String.valueOf(e.getMessage()), EXIT_BAD_CONFIGURATION);
         }
     }
 
@@ -180,7 +180,7 @@ public final class SidecarMain {
      *
      * @return the holder of the action to run before the exit, which initially does nothing
      */
-    private static AtomicReference<Runnable> exitInOrderAfterSignal() {
+    private static AtomicReference<Runnable> installShutdownHook() {
         AtomicReference<Runnable> before = new AtomicReference<>(() -> {});
         Runnable exit = () -> {
             before.get().run();
@@ -208,7 +208,7 @@ public final class SidecarMain {
      * Shortens the JVM's DNS cache to one second. A Redis node gets a new address when it restarts, and by default Java
      * caches the old address, or a failed lookup, for too long.
      */
-    private static void cacheNamesBriefly() {
+    private static void shortenDnsCacheTtl() {
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         // Makes Vert.x use Java's resolver, and so the same cache.
@@ -221,7 +221,7 @@ public final class SidecarMain {
                 .setEventLoopPoolSize(1)
                 .setWorkerPoolSize(1)
                 .setInternalBlockingPoolSize(1)
-                .setBlockedThreadCheckInterval(BLOCKED_CHECK_SECONDS)
+                .setBlockedThreadCheckInterval(BLOCKED_THREAD_CHECK_INTERVAL_SECONDS)
                 .setBlockedThreadCheckIntervalUnit(TimeUnit.SECONDS)
                 // Otherwise Vert.x needs a writable directory, and the container has none.
                 .setFileSystemOptions(new FileSystemOptions()
@@ -230,7 +230,7 @@ public final class SidecarMain {
         return Vertx.builder().with(options).withTransport(transport).build();
     }
 
-    private Optional<PodConditions> conditions(Cluster cluster) {
+    private Optional<PodConditions> createPodConditions(Cluster cluster) {
         return switch (cluster) {
             case Cluster.Pod pod -> Optional.of(PodConditions.of(pod, vertx, environment, Clock.systemUTC()));
             case Cluster.None none -> {
@@ -243,60 +243,60 @@ public final class SidecarMain {
         };
     }
 
-    private ServedLock open(LockConfig lock) {
+    private ServedLock createServedLock(LockConfig lock) {
         return switch (lock.mode()) {
-            case Leader -> leader(lock);
-            case Mutex -> new ServedMutex(mutex(lock));
-            case Shards -> shards(lock);
+            case Leader -> createLeaderLock(lock);
+            case Mutex -> new ServedMutex(createMutex(lock));
+            case Shards -> createShardsLock(lock);
         };
     }
 
-    private ServedLeader leader(LockConfig lock) {
-        Election election = new Election(nodes(lock.nodeSet()), lock.lock());
+    private ServedLeader createLeaderLock(LockConfig lock) {
+        Election election = new Election(engineFor(lock.nodeSet()), lock.lock());
         Priority priority = new Priority(
-                election, startPolicy, environment, () -> conditions.ifPresent(kept -> kept.onChange(election.lock())));
-        conditions.ifPresent(kept -> kept.keep(election, priority::flags));
+                election, startPolicy, environment, () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
+        podConditions.ifPresent(maintained -> maintained.keep(election, priority::flags));
         metrics.add(election);
-        election.observe(new ElectionLog(election, cpu::isStarved));
+        election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
         return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onSignOfLife());
     }
 
-    private ServedShards shards(LockConfig lock) {
-        Shards shards = new Shards(nodes(lock.nodeSet()), lock.lock(), lock.shards(), config.machine(), environment);
-        conditions.ifPresent(kept -> kept.keep(shards));
+    private ServedShards createShardsLock(LockConfig lock) {
+        Shards shards = new Shards(engineFor(lock.nodeSet()), lock.lock(), lock.shards(), config.machine(), environment);
+        podConditions.ifPresent(maintained -> maintained.keep(shards));
         metrics.add(shards);
-        ShardLog.follow(shards);
+        ShardEventLogger.attachTo(shards);
         shards.setHandOverTimeout(lock.handOverTimeout());
         shards.expectResize(lock.nextShards() > 0);
         shards.suspend(lock.suspend());
-        IntConsumer confirm = next -> conditions.ifPresent(kept -> kept.confirmResize(shards.lock(), next));
+        IntConsumer confirm = next -> podConditions.ifPresent(maintained -> maintained.confirmResize(shards.lock(), next));
         confirm.accept(lock.nextShards());
         return new ServedShards(shards, confirm);
     }
 
-    private Mutex mutex(LockConfig lock) {
+    private Mutex createMutex(LockConfig lock) {
         metrics.add(lock.lock().name());
-        return new Mutex(nodes(lock.nodeSet()), lock.lock(), leases, lock.longestKeyLease());
+        return new Mutex(engineFor(lock.nodeSet()), lock.lock(), leases, lock.longestKeyLease());
     }
 
-    private Redlock nodes(NodeSet set) {
-        return nodeSets.computeIfAbsent(set.uid(), _ -> {
+    private Redlock engineFor(NodeSet set) {
+        return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
             Redlock opened = ClusterIps.open(set, config.lockFolder(), config.pod(), environment, observer);
-            state.keep(opened, set.uid());
-            serving.thenRun(opened::start);
+            savedState.keep(opened, set.uid());
+            apiListening.thenRun(opened::start);
             metrics.add(set.name(), opened);
             return opened;
         });
     }
 
     private void serve() throws InterruptedException {
-        state.resume(() -> locks.resume(metrics));
-        ApiServer api = apiServer().onCall(podWatch::onSignOfLife);
+        savedState.resume(() -> locks.resume(metrics));
+        ApiServer api = createApiServer().onCall(podWatch::onSignOfLife);
         if (startPolicy.delaysHandOvers()) {
-            unguarded = Optional.of(api);
+            apiForDelayedHandOvers = Optional.of(api);
         }
-        HealthServer health = healthServer().onEnding(end::onHook).serveHere(api);
+        HealthServer health = createHealthServer().onEnding(podTermination::onHook).serveHere(api);
         // Start the API before the health server, because the first server adopts the socket that was bound early.
         Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
             sockets.beginToAccept();
@@ -307,95 +307,95 @@ public final class SidecarMain {
             listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             Throwable cause = e.getCause() == null ? e : e.getCause();
-            fail(
+            logAndExit(
                     "cannot listen on 127.0.0.1:" + config.port() + " and " + config.healthAddress() + ":"
                             + config.healthPort() + ": " + cause.getMessage()
                             + "; set HOLDFAST_PORT and HOLDFAST_HEALTH_PORT to free ports",
-                    PORT_TAKEN);
+                    EXIT_PORT_IN_USE);
             return;
         }
         if (config.isCopy()) {
-            log.warn(startPolicy.warningWithoutLocks(COPY));
+            log.warn(startPolicy.warningWithoutLocks(DEBUG_COPY_MESSAGE));
             return;
         }
-        serving.complete(null);
-        watch.readFirstLabels();
-        startPolicy.orderLocks(locks.leaders());
+        apiListening.complete(null);
+        configWatch.readFirstLabels();
+        startPolicy.orderLocks(locks.leaderElections());
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
-        conditions.ifPresent(PodConditions::start);
-        conditions.ifPresent(pod -> locks.watchUnreachable(pod, environment));
-        watch.start();
-        cpu.start();
+        podConditions.ifPresent(PodConditions::start);
+        podConditions.ifPresent(pod -> locks.startUnreachableWatches(pod, environment));
+        configWatch.start();
+        cpuWatch.start();
     }
 
-    private ApiServer apiServer() {
+    private ApiServer createApiServer() {
         return config.isCopy()
-                ? ApiServer.withoutLocks(vertx, config.pod(), leases, COPY)
+                ? ApiServer.withoutLocks(vertx, config.pod(), leases, DEBUG_COPY_MESSAGE)
                 : new ApiServer(
                         vertx,
                         config.pod(),
-                        locks.leaders(),
-                        locks.only(ServedMutex.class).map(ServedMutex::mutex).toList(),
-                        locks.only(ServedShards.class).map(ServedShards::shards).toList(),
+                        locks.leaderElections(),
+                        locks.ofType(ServedMutex.class).map(ServedMutex::mutex).toList(),
+                        locks.ofType(ServedShards.class).map(ServedShards::shards).toList(),
                         leases,
                         workerSettings());
     }
 
     private ApiServer.WorkerSettings workerSettings() {
-        SeenWorkers seen = state.readSeenWorkers();
-        WorkerLog workerLog = new WorkerLog();
+        SeenWorkers seen = savedState.readSeenWorkers();
+        WorkerReportLogger workerReportLogger = new WorkerReportLogger();
         return new ApiServer.WorkerSettings(
-                startPolicy.workerKind(), seen.histories(), cpu::isStarved, locks::whyUnhealthy, (lock, report) -> {
+                startPolicy.workerKind(), seen.histories(), cpuWatch::isStarved, locks::unhealthyReason, (lock, report) -> {
                     seen.put(lock, report.history());
-                    workerLog.onReport(lock, report);
-                    locks.onWorkers(lock, report);
+                    workerReportLogger.onReport(lock, report);
+                    locks.onWorkerReport(lock, report);
                 });
     }
 
-    private HealthServer healthServer() {
-        Optional<String> whyNoLocks = Optional.of(COPY).filter(_ -> config.isCopy());
+    private HealthServer createHealthServer() {
+        Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
-                .whyNotStart(whyNoLocks, () -> quorumWait.whyNotStart(nodeSets.values()))
+                .whyNotStart(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
                 .or(podWatch::whyNotStart);
-        HealthServer server = new HealthServer(vertx, startPolicy.awaitedLocks(locks.leaders()), metrics::scrape)
+        HealthServer server = new HealthServer(vertx, startPolicy.awaitedLocks(locks.leaderElections()), metrics::scrape)
                 .failWhile(podWatch::whyRestart, whyNotStart);
-        return WorkGuard.of(System.getenv(), locks.leaders()).map(server::guard).orElse(server);
+        return WorkGuard.of(System.getenv(), locks.leaderElections()).map(server::guard).orElse(server);
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
-        unguarded.ifPresentOrElse(
+        apiForDelayedHandOvers.ifPresentOrElse(
                 api -> {
                     log.atInfo()
                             .addKeyValue("lock", lock)
                             .log(
                                     "with WhenHeld, the hand-over waits until the application asks for the lock, or the pod ends");
-                    locks.nameSuccessor(lock, request);
+                    locks.setPreferredSuccessor(lock, request);
                     api.whenObserved(lock, () -> locks.handOver(lock, request));
                 },
                 () -> locks.handOver(lock, request));
     }
 
-    private void onStarved(boolean isStarved) {
-        locks.only(ServedLeader.class).forEach(lock -> lock.priority().onStarved(isStarved));
-        conditions.ifPresent(kept -> kept.reportCpu(isStarved));
+    private void onCpuStarvationChanged(boolean isStarved) {
+        locks.ofType(ServedLeader.class).forEach(lock -> lock.priority().setCpuStarved(isStarved));
+        podConditions.ifPresent(maintained -> maintained.reportCpu(isStarved));
     }
 
     /** Hands over the auto-renewed keys while no application container is running. */
-    private void onRunning(boolean runs) {
+    private void onApplicationRunningChanged(boolean runs) {
         if (!runs) {
             leases.abandon();
         }
     }
 
     /** Limits all leases to the time that is left until the kubelet kills the application. */
-    private void onEndKnown(Duration left) {
-        nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
-        locks.all().forEach(ServedLock::takeNoMore);
+    private void onKillDeadlineKnown(Duration left) {
+        enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
+        locks.all().forEach(ServedLock::stopAcquiring);
         // Schedule the release only for an application that polls. One that may work without polling keeps its locks
         // until SIGTERM, the only proof that the kubelet is killing it.
         if (!startPolicy.mayWorkWithoutPolling()) {
-            nodeSets.values().forEach(nodes -> nodes.expireAfter(left));
+            enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {
                 locks.stop(Election::stop);
                 leases.stop();
@@ -405,13 +405,13 @@ public final class SidecarMain {
 
     private void stop() {
         Tick signal = environment.now();
-        started.join();
-        watch.close();
-        new Shutdown(environment, locks, leases, conditions, end, state, startPolicy)
+        startupFinished.join();
+        configWatch.close();
+        new Shutdown(environment, locks, leases, podConditions, podTermination, savedState, startPolicy)
                 .run(signal, podWatch.hasAskedForRestart());
     }
 
-    private static void fail(String message, int code) {
+    private static void logAndExit(String message, int code) {
         log.error(message);
         Runtime.getRuntime().halt(code);
     }
@@ -420,11 +420,11 @@ public final class SidecarMain {
      * Halts the process after an uncaught exception, so that its leases expire. With a dead thread, the sidecar would
      * look alive but might never lead again.
      */
-    private static void onBug(Thread thread, Throwable bug) {
+    private static void onUncaughtException(Thread thread, Throwable bug) {
         log.atError()
                 .setCause(bug)
                 .addKeyValue("thread", thread.getName())
                 .log("uncaught exception; the sidecar exits");
-        Runtime.getRuntime().halt(BUG);
+        Runtime.getRuntime().halt(EXIT_UNCAUGHT_EXCEPTION);
     }
 }

@@ -31,75 +31,75 @@ final class UnreachableWatch {
      * How often a marked pod rereads its marks and offers its locks. The first offer also waits this long, so that a
      * pod whose last report was only delayed by a backoff has time to send it.
      */
-    private static final long POLL_PERIOD = Duration.ofSeconds(1).toNanos();
+    private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private final Roster roster;
-    private final Supplier<CompletableFuture<?>> report;
+    private final Roster unreachableMarks;
+    private final Supplier<CompletableFuture<?>> resendPodConditions;
     private final Environment environment;
-    private final Map<String, Priority> locks;
+    private final Map<String, Priority> priorityByLock;
 
     /** The locks that the operator has marked, each with a future that completes at the API server's next response. */
-    private final Map<String, CompletableFuture<?>> marked = new HashMap<>();
+    private final Map<String, CompletableFuture<?>> apiResponseByMarkedLock = new HashMap<>();
 
     private boolean isPolling;
 
     /**
      * Creates a watch, which does nothing before {@link #start}.
      *
-     * @param report sends the pod's conditions again, and returns a future that completes when the API server has
+     * @param resendPodConditions sends the pod's conditions again, and returns a future that completes when the API server has
      *     responded
-     * @param locks the priority of each Leader lock, by the lock's name
+     * @param priorityByLock the priority of each Leader lock, by the lock's name
      */
     UnreachableWatch(
-            Roster roster,
-            Supplier<CompletableFuture<?>> report,
+            Roster unreachableMarks,
+            Supplier<CompletableFuture<?>> resendPodConditions,
             Environment environment,
-            Map<String, Priority> locks) {
-        this.roster = roster;
-        this.report = report;
+            Map<String, Priority> priorityByLock) {
+        this.unreachableMarks = unreachableMarks;
+        this.resendPodConditions = resendPodConditions;
         this.environment = environment;
-        this.locks = Map.copyOf(locks);
+        this.priorityByLock = Map.copyOf(priorityByLock);
     }
 
     void start() {
-        roster.watch(() -> read(listed -> listed.ifPresent(this::onRoster)));
+        unreachableMarks.watch(() -> readMarks(markedLocks -> markedLocks.ifPresent(this::applyMarks)));
     }
 
     /**
      * Reads the names of the marked locks; the result is empty without a quorum. It is delivered on a timer thread,
      * because the engine's callbacks must not wait for monitors.
      */
-    private void read(Consumer<Optional<Set<String>>> onRead) {
-        roster.enlist("", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
+    private void readMarks(Consumer<Optional<Set<String>>> onRead) {
+        unreachableMarks.enlist("", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 
-    private synchronized void onRoster(Set<String> listed) {
-        locks.forEach((lock, priority) -> {
-            CompletableFuture<?> response = marked.get(lock);
-            if (response == null && listed.contains(lock)) {
-                marked.put(lock, report.get());
-                priority.onUnreachable(true);
+    private synchronized void applyMarks(Set<String> markedLocks) {
+        priorityByLock.forEach((lock, priority) -> {
+            CompletableFuture<?> response = apiResponseByMarkedLock.get(lock);
+            if (response == null && markedLocks.contains(lock)) {
+                apiResponseByMarkedLock.put(lock, resendPodConditions.get());
+                priority.setUnreachable(true);
                 log.atWarn()
                         .addKeyValue("lock", lock)
                         .log("the operator cannot reach this pod through Kubernetes, so other pods go first;"
                                 + " check the kubelet, and the connection to the API server");
-            } else if (response != null && response.isDone() && !listed.contains(lock)) {
+            } else if (response != null && response.isDone() && !markedLocks.contains(lock)) {
                 // The mark also disappears when Kubernetes forgets the pod, so recovery also requires a response from
                 // the API server.
-                marked.remove(lock);
-                priority.onUnreachable(false);
+                apiResponseByMarkedLock.remove(lock);
+                priority.setUnreachable(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");
             }
         });
-        if (!isPolling && !marked.isEmpty()) {
+        if (!isPolling && !apiResponseByMarkedLock.isEmpty()) {
             isPolling = true;
-            environment.after(POLL_PERIOD, () -> read(this::onPolled));
+            environment.after(POLL_INTERVAL_NANOS, () -> readMarks(this::onPollResult));
         }
     }
 
-    private synchronized void onPolled(Optional<Set<String>> listed) {
+    private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
-        onRoster(listed.orElseGet(() -> Set.copyOf(marked.keySet())));
-        marked.keySet().forEach(lock -> Objects.requireNonNull(locks.get(lock)).yieldToReachablePod());
+        applyMarks(markedLocks.orElseGet(() -> Set.copyOf(apiResponseByMarkedLock.keySet())));
+        apiResponseByMarkedLock.keySet().forEach(lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());
     }
 }

@@ -18,21 +18,21 @@ class PreferenceRankTest {
 
     @Test
     void rankFollowsTheLabelsAndThePreferenceAndIsToldOnlyWhenItChanges() {
-        rank.onLabels(Optional.of(LARGE));
-        rank.onPrefer(List.of(NEAR, LARGE));
-        rank.onLabels(Optional.of(Map.of("size", "large", "team", "shop")));
-        rank.onLabels(Optional.of(NEAR));
-        rank.onPrefer(List.of(LARGE));
-        rank.onPrefer(List.of());
+        rank.setLabels(Optional.of(LARGE));
+        rank.setPreferredLabels(List.of(NEAR, LARGE));
+        rank.setLabels(Optional.of(Map.of("size", "large", "team", "shop")));
+        rank.setLabels(Optional.of(NEAR));
+        rank.setPreferredLabels(List.of(LARGE));
+        rank.setPreferredLabels(List.of());
 
         assertThat(told).containsExactly(1, 0, 1, 0);
     }
 
     @Test
     void podWithoutAFileOfLabelsComesLast() {
-        rank.onPrefer(List.of(NEAR, LARGE));
-        rank.onLabels(Optional.of(NEAR));
-        rank.onLabels(Optional.empty());
+        rank.setPreferredLabels(List.of(NEAR, LARGE));
+        rank.setLabels(Optional.of(NEAR));
+        rank.setLabels(Optional.empty());
 
         assertThat(told).containsExactly(2, 0, 2);
     }

@@ -112,10 +112,10 @@ class ServedLeaderTest {
             @Nullable Flag flag) {
         Priority priority = start(start).priority();
 
-        priority.onSettings(Optional.ofNullable(until));
-        priority.onPod(ofPod);
-        priority.onWorkers(new WorkerReport(Status.UNUSED, History.NONE, false, false, demand));
-        priority.onReadiness(hasBeenReady);
+        priority.setIdleUntil(Optional.ofNullable(until));
+        priority.setPodPriority(ofPod);
+        priority.onWorkerReport(new WorkerReport(Status.UNUSED, History.NONE, false, false, demand));
+        priority.setHasBeenReady(hasBeenReady);
 
         assertThat(standing()).isEqualTo(expected);
         assertThat(priority.flags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
@@ -125,7 +125,7 @@ class ServedLeaderTest {
     @ValueSource(booleans = {false, true})
     void idleHolderKeepsItsTermIfItsApplicationAsksBeforeTheHandOverBegins(boolean asks) {
         Priority priority = start(Start.Always).priority();
-        priority.onSettings(Optional.of(IdleUntil.Asked));
+        priority.setIdleUntil(Optional.of(IdleUntil.Asked));
         VirtualProcess other = new VirtualProcess(nodes);
         Election standby =
                 new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
@@ -135,7 +135,7 @@ class ServedLeaderTest {
         nodes.advance(Duration.ofSeconds(3));
 
         if (asks) {
-            priority.onWorkers(workers(Status.PRESENT, false));
+            priority.onWorkerReport(workers(Status.PRESENT, false));
         }
         driver.setInputDelay(Duration.ZERO);
         nodes.advance(LEASE);
@@ -150,11 +150,11 @@ class ServedLeaderTest {
         LockConfig usual = config(Optional.empty());
         LockConfig longer = config(Optional.of(Duration.ofMinutes(5)));
 
-        leader.change(usual, longer);
+        leader.applyConfigChange(usual, longer);
         assertThat(election.handOverTimeout()).hasMinutes(5);
         assertThat(leader.priority().flags()).contains(Flag.HAND_OVER_TIMEOUT);
 
-        leader.change(longer, usual);
+        leader.applyConfigChange(longer, usual);
         assertThat(election.handOverTimeout()).hasSeconds(30);
         assertThat(leader.priority().flags()).doesNotContain(Flag.HAND_OVER_TIMEOUT);
     }
@@ -164,8 +164,8 @@ class ServedLeaderTest {
         election.supervise();
         Priority priority = start(Start.Always).priority();
 
-        priority.onSettings(Optional.of(IdleUntil.Ready));
-        priority.onReadiness(false);
+        priority.setIdleUntil(Optional.of(IdleUntil.Ready));
+        priority.setHasBeenReady(false);
 
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
@@ -175,11 +175,11 @@ class ServedLeaderTest {
     void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
         Priority priority = start(Start.Always).priority();
 
-        priority.onWorkers(workers(Status.LEAVING, false));
+        priority.onWorkerReport(workers(Status.LEAVING, false));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        priority.onPod(ofPod);
+        priority.setPodPriority(ofPod);
         assertThat(standing()).isEqualTo(withoutWorkers);
-        priority.onWorkers(workers(Status.PRESENT, false));
+        priority.onWorkerReport(workers(Status.PRESENT, false));
         assertThat(standing()).isEqualTo(ofPod);
     }
 
@@ -188,19 +188,19 @@ class ServedLeaderTest {
     void podThatWorksBadlyComesAfterOneThatWorksAndBeforeOneThatHasNotStarted(boolean isStarved, boolean crashes) {
         Priority priority = start(Start.Always).priority();
 
-        priority.onStarved(isStarved);
-        priority.onWorkers(workers(Status.PRESENT, crashes));
+        priority.setCpuStarved(isStarved);
+        priority.onWorkerReport(workers(Status.PRESENT, crashes));
         assertThat(standing()).isStrictlyBetween(Standing.WORKS, Standing.STARTING);
-        priority.onWorkers(workers(Status.ABSENT, crashes));
+        priority.onWorkerReport(workers(Status.ABSENT, crashes));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        priority.onWorkers(workers(Status.PRESENT, false));
-        priority.onStarved(false);
+        priority.onWorkerReport(workers(Status.PRESENT, false));
+        priority.setCpuStarved(false);
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
 
     @Test
     void priorityStaysWithWhenHeld() {
-        start(Start.WhenHeld).priority().onWorkers(workers(Status.ABSENT, false));
+        start(Start.WhenHeld).priority().onWorkerReport(workers(Status.ABSENT, false));
 
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
@@ -208,10 +208,10 @@ class ServedLeaderTest {
     @Test
     void podThatCannotStartStaysLastWhateverItsCpu() {
         Priority priority = start(Start.WhenHeld).priority();
-        priority.onPod(Standing.FAILING);
+        priority.setPodPriority(Standing.FAILING);
 
-        priority.onStarved(true);
-        priority.onStarved(false);
+        priority.setCpuStarved(true);
+        priority.setCpuStarved(false);
 
         assertThat(standing()).isEqualTo(Standing.FAILING);
     }

@@ -104,7 +104,7 @@ final class PrioritySimulation {
             }
             case 2 -> {
                 log(pod + " lacks CPU");
-                pod.priority.onStarved(true);
+                pod.priority.setCpuStarved(true);
             }
             case 3 ->
                 pod.election.term().ifPresent(term -> {

@@ -83,7 +83,7 @@ final class ShardWorkSimulation {
     void start(int pods) {
         for (int i = 0; i < pods; i++) {
             SimulatedShardPod pod = new SimulatedShardPod(nodes, "pod-" + started++, LOCK, config.shards());
-            pod.served.change(config, config);
+            pod.served.applyConfigChange(config, config);
             clients.add(new SimulatedShardClient(this, pod));
             passUpTo(Duration.ofSeconds(2));
         }
@@ -112,7 +112,7 @@ final class ShardWorkSimulation {
 
     private void configure(LockConfig next) {
         for (SimulatedShardClient client : clients) {
-            client.pod.served.change(config, next);
+            client.pod.served.applyConfigChange(config, next);
             passUpTo(Duration.ofSeconds(1));
         }
         config = next;

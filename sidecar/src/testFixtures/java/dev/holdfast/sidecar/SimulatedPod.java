@@ -64,9 +64,9 @@ final class SimulatedPod implements WorkerHost {
         StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
         this.priority = new Priority(election, start, process, () -> {});
         this.workers = new Workers(start.workerKind(), this, WorkerReport.History.NONE);
-        priority.onSettings(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
-        priority.onPod(Standing.STARTING);
-        process.after(Containers.PROOF.toNanos(), () -> priority.onPod(Standing.WORKS));
+        priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
+        priority.setPodPriority(Standing.STARTING);
+        process.after(Containers.PROOF.toNanos(), () -> priority.setPodPriority(Standing.WORKS));
         election.observe(_ -> updateWithin(0));
         election.start();
     }
@@ -75,7 +75,7 @@ final class SimulatedPod implements WorkerHost {
     void run(Application now) {
         application = now;
         if (now != Application.NEVER_ASKS) {
-            priority.onPod(Standing.WORKS);
+            priority.setPodPriority(Standing.WORKS);
             ask();
         }
     }
@@ -191,7 +191,7 @@ final class SimulatedPod implements WorkerHost {
 
     @Override
     public void onReport(WorkerReport report) {
-        priority.onWorkers(report);
+        priority.onWorkerReport(report);
     }
 
     @Override

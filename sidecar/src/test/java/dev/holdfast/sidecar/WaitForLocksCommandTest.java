@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-class LockWaitTest {
+class WaitForLocksCommandTest {
 
     private static final int NO_RESPONSE = 0;
 
@@ -29,7 +29,7 @@ class LockWaitTest {
         });
         sidecar.start();
         try {
-            LockWait.await(sidecar.getAddress().getPort());
+            WaitForLocksCommand.await(sidecar.getAddress().getPort());
         } finally {
             sidecar.stop(0);
         }

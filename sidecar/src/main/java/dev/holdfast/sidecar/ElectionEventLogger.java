@@ -12,7 +12,7 @@ import org.slf4j.event.Level;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /** Logs each event of an election. */
-record ElectionLog(Election election, BooleanSupplier lacksCpu) implements Consumer<ElectionEvent> {
+record ElectionEventLogger(Election election, BooleanSupplier isCpuStarved) implements Consumer<ElectionEvent> {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 
@@ -20,40 +20,40 @@ record ElectionLog(Election election, BooleanSupplier lacksCpu) implements Consu
     public void accept(ElectionEvent event) {
         switch (event) {
             case ElectionEvent.Acquired acquired ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("fencingToken", acquired.fencingToken())
                         .addKeyValue("slot", slot())
                         .log("leading");
             case ElectionEvent.AtRisk risk ->
-                at(Level.WARN)
+                logAt(Level.WARN)
                         .addKeyValue("validForMs", risk.validFor().toMillis())
                         .log("leadership is at risk: renewals fail");
             case ElectionEvent.Recovered safe ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("validForMs", safe.validFor().toMillis())
                         .log("leadership is safe again");
             case ElectionEvent.HandingOver leaving ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("fencingToken", leaving.fencingToken())
                         .addKeyValue("reason", leaving.reason())
                         .addKeyValue("promisedMs", leaving.promised().toMillis())
                         .log("handing over");
             case ElectionEvent.Lost lost ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("fencingToken", lost.fencingToken())
                         .addKeyValue("reason", lost.reason())
                         .log("stopped leading");
             case ElectionEvent.HolderChanged changed ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("holder", changed.holder().map(Holder::pod).orElse("none"))
                         .log("following");
             case ElectionEvent.NoQuorum none ->
-                at(Level.WARN)
+                logAt(Level.WARN)
                         .addKeyValue("votes", none.refusal().votes())
                         .addKeyValue("needed", none.refusal().needed())
                         .addKeyValue("faults", none.refusal().faults())
                         .log("no quorum");
-            case ElectionEvent.QuorumRegained _ -> at(Level.INFO).log("quorum regained");
+            case ElectionEvent.QuorumRegained _ -> logAt(Level.INFO).log("quorum regained");
         }
     }
 
@@ -62,10 +62,10 @@ record ElectionLog(Election election, BooleanSupplier lacksCpu) implements Consu
         return election.leadership() instanceof Leadership.Leading leading ? leading.slot() : 0;
     }
 
-    private LoggingEventBuilder at(Level level) {
+    private LoggingEventBuilder logAt(Level level) {
         LoggingEventBuilder event = log.atLevel(level).addKeyValue("lock", election.lock());
         // Name CPU starvation as the cause. Otherwise the timeouts would look like Redis failures.
-        return level == Level.WARN && lacksCpu.getAsBoolean()
+        return level == Level.WARN && isCpuStarved.getAsBoolean()
                 ? event.addKeyValue("cause", "this sidecar lacks CPU")
                 : event;
     }

@@ -13,27 +13,27 @@ import org.slf4j.LoggerFactory;
  * until that succeeds, because a restarted kubelet may wrongly count the probe as passed. It never fails, because that
  * would fail a Job.
  */
-final class LockWait {
+final class WaitForLocksCommand {
 
     /** The HTTP timeout. It exceeds the time for which the sidecar holds a long poll. */
     private static final int TIMEOUT_MILLIS = 30_000;
 
-    private static final Duration RETRY = Duration.ofMillis(250);
+    private static final Duration RETRY_DELAY = Duration.ofMillis(250);
 
-    private LockWait() {}
+    private WaitForLocksCommand() {}
 
     /** Blocks until the sidecar on this port responds that the pod holds all its Leader locks. */
     static void await(int healthPort) throws InterruptedException {
         String startup = "http://127.0.0.1:" + healthPort + ProbePaths.STARTUP;
-        if (!succeeds(startup)) {
+        if (!respondsOk(startup)) {
             LoggerFactory.getLogger("holdfast").info("waiting until this pod holds its locks");
-            while (!succeeds(startup + "?wait")) {
-                Thread.sleep(RETRY);
+            while (!respondsOk(startup + "?wait")) {
+                Thread.sleep(RETRY_DELAY);
             }
         }
     }
 
-    private static boolean succeeds(String url) {
+    private static boolean respondsOk(String url) {
         try {
             var connection = (HttpURLConnection) URI.create(url).toURL().openConnection(Proxy.NO_PROXY);
             connection.setConnectTimeout(TIMEOUT_MILLIS);

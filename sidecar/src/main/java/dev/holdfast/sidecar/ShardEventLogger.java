@@ -13,58 +13,58 @@ import org.slf4j.spi.LoggingEventBuilder;
  * Logs each shard that this pod acquires or loses, and each change of its participation in the lock. A Redis failure
  * affects all shards at once, so it is logged only once. Thread-safe.
  */
-final class ShardLog {
+final class ShardEventLogger {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 
     private final Shards shards;
-    private final BitSet atRisk = new BitSet();
+    private final BitSet shardsAtRisk = new BitSet();
     private boolean lacksQuorum;
-    private Participation logged = new Participation.Absent();
+    private Participation lastLoggedParticipation = new Participation.Absent();
 
-    private ShardLog(Shards shards) {
+    private ShardEventLogger(Shards shards) {
         this.shards = shards;
     }
 
     /** Starts logging the events of a Shards lock. Call it before the shards start, or events are missed. */
-    static void follow(Shards shards) {
-        ShardLog shardLog = new ShardLog(shards);
-        shards.forEachElection((election, shard) -> election.observe(event -> shardLog.onEvent(shard, event)));
-        shards.observe(shardLog::onParticipation);
+    static void attachTo(Shards shards) {
+        ShardEventLogger shardEventLogger = new ShardEventLogger(shards);
+        shards.forEachElection((election, shard) -> election.observe(event -> shardEventLogger.onEvent(shard, event)));
+        shards.observe(shardEventLogger::onParticipationChanged);
     }
 
     private synchronized void onEvent(int shard, ElectionEvent event) {
         switch (event) {
             case ElectionEvent.Acquired acquired ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .addKeyValue("shard", shard)
                         .addKeyValue("fencingToken", acquired.fencingToken())
                         .log("shard acquired");
             case ElectionEvent.Lost lost -> {
-                atRisk.clear(shard);
-                at(Level.INFO)
+                shardsAtRisk.clear(shard);
+                logAt(Level.INFO)
                         .addKeyValue("shard", shard)
                         .addKeyValue("fencingToken", lost.fencingToken())
                         .addKeyValue("reason", lost.reason())
                         .log("shard given up");
             }
             case ElectionEvent.AtRisk risk -> {
-                if (atRisk.isEmpty()) {
-                    at(Level.WARN)
+                if (shardsAtRisk.isEmpty()) {
+                    logAt(Level.WARN)
                             .addKeyValue("validForMs", risk.validFor().toMillis())
                             .log("shards are at risk: renewals fail");
                 }
-                atRisk.set(shard);
+                shardsAtRisk.set(shard);
             }
             case ElectionEvent.Recovered _ -> {
-                atRisk.clear(shard);
-                if (atRisk.isEmpty()) {
-                    at(Level.INFO).log("shards are safe again");
+                shardsAtRisk.clear(shard);
+                if (shardsAtRisk.isEmpty()) {
+                    logAt(Level.INFO).log("shards are safe again");
                 }
             }
             case ElectionEvent.NoQuorum none -> {
                 if (!lacksQuorum) {
-                    at(Level.WARN)
+                    logAt(Level.WARN)
                             .addKeyValue("votes", none.refusal().votes())
                             .addKeyValue("needed", none.refusal().needed())
                             .addKeyValue("faults", none.refusal().faults())
@@ -74,7 +74,7 @@ final class ShardLog {
             }
             case ElectionEvent.QuorumRegained _ -> {
                 if (lacksQuorum) {
-                    at(Level.INFO).log("quorum regained");
+                    logAt(Level.INFO).log("quorum regained");
                 }
                 lacksQuorum = false;
             }
@@ -82,23 +82,23 @@ final class ShardLog {
         }
     }
 
-    private synchronized void onParticipation() {
-        Participation now = shards.participation();
-        if (now.equals(logged)) {
+    private synchronized void onParticipationChanged() {
+        Participation current = shards.participation();
+        if (current.equals(lastLoggedParticipation)) {
             return;
         }
-        logged = now;
+        lastLoggedParticipation = current;
         int count = shards.elections().size();
-        switch (now) {
-            case Participation.Joining _ -> at(Level.INFO).log("the application asks for shards");
+        switch (current) {
+            case Participation.Joining _ -> logAt(Level.INFO).log("the application asks for shards");
             case Participation.Enlisted _ ->
-                at(Level.INFO).addKeyValue("of", count).log("this pod takes part in the shards");
+                logAt(Level.INFO).addKeyValue("of", count).log("this pod takes part in the shards");
             case Participation.Absent _ ->
-                at(Level.INFO)
+                logAt(Level.INFO)
                         .log(
                                 "this pod takes no part in the shards: its application has resigned, ended or not asked, or the lock is paused");
             case Participation.OtherCount other ->
-                at(Level.WARN)
+                logAt(Level.WARN)
                         .addKeyValue("of", count)
                         .addKeyValue("otherPod", other.pod())
                         .addKeyValue("otherShards", other.shards())
@@ -107,7 +107,7 @@ final class ShardLog {
         }
     }
 
-    private LoggingEventBuilder at(Level level) {
+    private LoggingEventBuilder logAt(Level level) {
         return log.atLevel(level).addKeyValue("lock", shards.lock());
     }
 }

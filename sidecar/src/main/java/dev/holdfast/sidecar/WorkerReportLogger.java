@@ -10,31 +10,31 @@ import org.slf4j.LoggerFactory;
  * Logs the changes in a lock's workers that make this pod yield to other pods, and the return of its workers. Use it on
  * the event loop only.
  */
-final class WorkerLog {
+final class WorkerReportLogger {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    private final Map<String, WorkerReport> last = new HashMap<>();
+    private final Map<String, WorkerReport> lastReportByLock = new HashMap<>();
 
-    void onReport(String lock, WorkerReport now) {
-        WorkerReport before = last.getOrDefault(lock, WorkerReport.FIRST);
-        last.put(lock, now);
-        if (now.isCrashLooping() && !before.isCrashLooping()) {
+    void onReport(String lock, WorkerReport report) {
+        WorkerReport before = lastReportByLock.getOrDefault(lock, WorkerReport.FIRST);
+        lastReportByLock.put(lock, report);
+        if (report.isCrashLooping() && !before.isCrashLooping()) {
             log.atWarn()
                     .addKeyValue("lock", lock)
                     .log("two workers have crashed within ten minutes, so the term ends and other pods go first;"
                             + " read the application's log");
         }
-        if (now.hasFailedToStart() && !before.hasFailedToStart()) {
+        if (report.hasFailedToStart() && !before.hasFailedToStart()) {
             log.atWarn()
                     .addKeyValue("lock", lock)
                     .log("the program of holdfast-run has failed at its last start, so other pods go first");
         }
-        if (now.haveGone() != before.haveGone()) {
-            String back = now.status() == WorkerReport.Status.UNUSED
+        if (report.haveGone() != before.haveGone()) {
+            String recoveryMessage = report.status() == WorkerReport.Status.UNUSED
                     ? "holdfast-run is done, and the application polls without a worker's id"
                     : "a worker polls again";
-            log.atInfo().addKeyValue("lock", lock).log(now.haveGone() ? "all workers have ended or are silent" : back);
+            log.atInfo().addKeyValue("lock", lock).log(report.haveGone() ? "all workers have ended or are silent" : recoveryMessage);
         }
     }
 }

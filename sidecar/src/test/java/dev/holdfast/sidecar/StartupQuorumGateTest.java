@@ -9,10 +9,10 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class QuorumWaitTest {
+class StartupQuorumGateTest {
 
     private final FakeTime time = new FakeTime();
-    private final QuorumWait quorumWait = new QuorumWait(time);
+    private final StartupQuorumGate startupQuorumGate = new StartupQuorumGate(time);
 
     @Test
     void nodeSetThatIsDownDelaysTheStartOnlyUntilTheTimeout() throws Exception {
@@ -21,13 +21,13 @@ class QuorumWaitTest {
             down.server(0).kill();
             Redlock reached = up.client("pod-a");
             List<Redlock> both = List.of(reached, down.client("pod-a"));
-            await().until(() -> quorumWait.whyNotStart(List.of(reached)).isEmpty());
+            await().until(() -> startupQuorumGate.startupBlockReason(List.of(reached)).isEmpty());
 
             time.pass(ofSeconds(14));
-            assertThat(quorumWait.whyNotStart(both)).isPresent();
+            assertThat(startupQuorumGate.startupBlockReason(both)).isPresent();
 
             time.pass(ofSeconds(2));
-            assertThat(quorumWait.whyNotStart(both)).isEmpty();
+            assertThat(startupQuorumGate.startupBlockReason(both)).isEmpty();
         }
     }
 }

@@ -12,23 +12,23 @@ import java.util.Optional;
  * Delays the application's start until the sidecar has reached a quorum of each node set. The API listens before that,
  * and would respond to an early request with status 503. Thread-safe.
  */
-final class QuorumWait {
+final class StartupQuorumGate {
 
     /** The longest delay of the application's start, so that a Redis outage does not block a rollout. */
     private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
     private final Environment environment;
-    private final Tick began;
+    private final Tick startedAt;
 
-    QuorumWait(Environment environment) {
+    StartupQuorumGate(Environment environment) {
         this.environment = environment;
-        this.began = environment.now();
+        this.startedAt = environment.now();
     }
 
     /** Returns why the application must not start yet; empty if it may start. */
-    Optional<String> whyNotStart(Collection<Redlock> nodeSets) {
-        boolean hasTimedOut = environment.now().leastSince(began) >= TIMEOUT.toNanos();
-        return hasTimedOut || nodeSets.stream().allMatch(QuorumWait::hasQuorum)
+    Optional<String> startupBlockReason(Collection<Redlock> nodeSets) {
+        boolean hasTimedOut = environment.now().leastSince(startedAt) >= TIMEOUT.toNanos();
+        return hasTimedOut || nodeSets.stream().allMatch(StartupQuorumGate::hasQuorum)
                 ? Optional.empty()
                 : Optional.of("the sidecar has not reached a quorum of its Redis nodes yet");
     }
