@@ -100,7 +100,7 @@ public final class ApiServer implements AutoCloseable {
      * @throws AssertionError if it fails
      */
     String kubectl(String... arguments) throws IOException {
-        Path kubectl = ApiServerProcess.programs().orElseThrow().resolve("kubectl");
+        Path kubectl = ApiServerProcess.binariesFolder().orElseThrow().resolve("kubectl");
         Path kubeconfig = Files.writeString(audit.file().resolveSibling("kubeconfig"), kubeconfig());
         CommandLine command = CommandLine.of(kubectl.toString(), "--kubeconfig", kubeconfig.toString())
                 .with(arguments);

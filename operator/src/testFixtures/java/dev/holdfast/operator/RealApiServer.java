@@ -18,9 +18,9 @@ public final class RealApiServer implements ExecutionCondition, ParameterResolve
 
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-        return ApiServerProcess.programs().isPresent()
+        return ApiServerProcess.binariesFolder().isPresent()
                 ? ConditionEvaluationResult.enabled("the API server's programs exist")
-                : ConditionEvaluationResult.disabled(ApiServerProcess.NOT_INSTALLED);
+                : ConditionEvaluationResult.disabled(ApiServerProcess.NOT_INSTALLED_MESSAGE);
     }
 
     @Override

@@ -43,7 +43,7 @@ class OrphanedKeysTest {
             new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE)
                     .acquire(new Key("k"), new Mutex.Terms(LEASE, LEASE, true), Caller.PLAIN)
                     .get();
-            time.pass(ofSeconds(60));
+            time.advance(ofSeconds(60));
             OrphanedKeys orphans = new OrphanedKeys(leases, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
             var run = new Restarts.Run(
                     Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));

@@ -6,7 +6,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.SampleSize;
-import dev.holdfast.sidecar.ShardWorkSimulation.Arrival;
+import dev.holdfast.sidecar.ShardWorkSimulation.ShardArrival;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -41,14 +41,14 @@ class ShardWorkSimulationTest {
     }
 
     private static void beginRoundsOf(Duration length, ShardWorkSimulation run) {
-        run.round = length;
+        run.roundDuration = length;
         run.nodes.advance(ofSeconds(2));
     }
 
     private static void failEverywhere(Duration length, ShardWorkSimulation run) {
-        run.fails = (_, _) -> true;
+        run.roundFails = (_, _) -> true;
         run.nodes.advance(length);
-        run.fails = (_, _) -> false;
+        run.roundFails = (_, _) -> false;
     }
 
     @ParameterizedTest
@@ -88,7 +88,7 @@ class ShardWorkSimulationTest {
     void shardsAreBalancedSoonAfterAnOutageThatFailsAllWork(
             int pods, int roundMillis, int outageSeconds, int limitSeconds) {
         inEachSchedule(pods, run -> {
-            run.round = ofMillis(roundMillis);
+            run.roundDuration = ofMillis(roundMillis);
             failEverywhere(ofSeconds(outageSeconds), run);
 
             run.nodes.advance(ofSeconds(limitSeconds));
@@ -113,13 +113,13 @@ class ShardWorkSimulationTest {
     /** Lets all rounds of the first pod hang, and starts two more pods. Returns the shards that leave the first pod. */
     private static List<Integer> escapeFromHungRounds(ShardWorkSimulation run) {
         Set<Integer> hung = new HashSet<>();
-        run.hangs = (pod, shard) -> pod.equals(BROKEN) && hung.add(shard);
+        run.roundHangs = (pod, shard) -> pod.equals(BROKEN) && hung.add(shard);
         run.nodes.advance(ofSeconds(2));
-        run.hangs = (_, _) -> false;
+        run.roundHangs = (_, _) -> false;
         run.start(2);
         run.nodes.advance(ofMinutes(1));
         List<Integer> escaped =
-                run.arrivals.stream().map(Arrival::shard).filter(hung::contains).toList();
+                run.arrivals.stream().map(ShardArrival::shard).filter(hung::contains).toList();
         assertThat(escaped).hasSize(2);
         run.arrivals.clear();
         return escaped;
@@ -133,8 +133,8 @@ class ShardWorkSimulationTest {
             List.copyOf(run.clients.subList(2, 4)).forEach(run::kill);
             run.nodes.advance(ofSeconds(15));
 
-            assertThat(run.arrivals).extracting(Arrival::pod).doesNotContain(BROKEN);
-            assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
+            assertThat(run.arrivals).extracting(ShardArrival::pod).doesNotContain(BROKEN);
+            assertThat(run.arrivals).extracting(ShardArrival::shard).containsAll(escaped);
         });
     }
 
@@ -148,7 +148,7 @@ class ShardWorkSimulationTest {
             run.start(1);
             run.nodes.advance(ofSeconds(20));
 
-            assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
+            assertThat(run.arrivals).extracting(ShardArrival::shard).containsAll(escaped);
         });
     }
 
@@ -157,16 +157,16 @@ class ShardWorkSimulationTest {
     void podWhoseWorkKeepsFailingGetsNoShardForAMinuteAlthoughTheOthersHaveHadAnError(int pods) {
         inEachSchedule(pods, run -> {
             Set<String> hasFailed = new HashSet<>(Set.of(BROKEN));
-            run.fails = (pod, _) -> hasFailed.add(pod);
+            run.roundFails = (pod, _) -> hasFailed.add(pod);
             run.nodes.advance(ofSeconds(10));
-            run.fails = (pod, _) -> pod.equals(BROKEN);
+            run.roundFails = (pod, _) -> pod.equals(BROKEN);
             run.nodes.advance(ofSeconds(5));
             run.arrivals.clear();
 
             run.nodes.advance(ofSeconds(50));
 
             assertThat(run.arrivals).isEmpty();
-            assertThat(run.clients.getFirst().owned()).isZero();
+            assertThat(run.clients.getFirst().ownedShardCount()).isZero();
         });
     }
 
@@ -175,7 +175,7 @@ class ShardWorkSimulationTest {
     void podThatDoesNotRecoverFromAnOutageSoonTriesOnlyOnceAMinute() {
         inEachSchedule(2, run -> {
             failEverywhere(ofSeconds(10), run);
-            run.fails = (pod, _) -> pod.equals(BROKEN);
+            run.roundFails = (pod, _) -> pod.equals(BROKEN);
             run.nodes.advance(ofSeconds(65));
             run.arrivals.clear();
 
@@ -191,14 +191,14 @@ class ShardWorkSimulationTest {
     void poisonMessageThatCirculatesMovesNoOtherShard() {
         inEachSchedule(2, run -> {
             int poisoned = run.nodes.random.nextInt(8);
-            run.fails = (_, shard) -> shard == poisoned;
+            run.roundFails = (_, shard) -> shard == poisoned;
             // The first failures can make the plan exchange one shard between the pods.
             run.nodes.advance(ofSeconds(10));
             run.arrivals.clear();
 
             run.nodes.advance(ofMinutes(3));
 
-            List<Integer> moved = run.arrivals.stream().map(Arrival::shard).toList();
+            List<Integer> moved = run.arrivals.stream().map(ShardArrival::shard).toList();
             assertThat(moved).isNotEmpty().containsOnly(poisoned);
         });
     }

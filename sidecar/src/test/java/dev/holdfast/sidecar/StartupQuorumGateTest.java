@@ -23,10 +23,10 @@ class StartupQuorumGateTest {
             List<Redlock> both = List.of(reached, down.client("pod-a"));
             await().until(() -> startupQuorumGate.startupBlockReason(List.of(reached)).isEmpty());
 
-            time.pass(ofSeconds(14));
+            time.advance(ofSeconds(14));
             assertThat(startupQuorumGate.startupBlockReason(both)).isPresent();
 
-            time.pass(ofSeconds(2));
+            time.advance(ofSeconds(2));
             assertThat(startupQuorumGate.startupBlockReason(both)).isEmpty();
         }
     }

@@ -30,13 +30,13 @@ class UnreachableWatchTest {
         SimulatedPod holder = start("first", Sidecar.CURRENT, Application.WORKER);
         SimulatedPod standby = start("second", Sidecar.CURRENT, Application.WORKER);
         nodes.advance(LONG);
-        assertThat(holder.works()).isTrue();
+        assertThat(holder.isWorking()).isTrue();
 
         mark(holder, LONG);
         nodes.advance(Duration.ofSeconds(3));
 
-        assertThat(holder.works()).isFalse();
-        assertThat(standby.works()).isTrue();
+        assertThat(holder.isWorking()).isFalse();
+        assertThat(standby.isWorking()).isTrue();
     }
 
     @ParameterizedTest
@@ -60,7 +60,7 @@ class UnreachableWatchTest {
         }
         nodes.advance(LONG.dividedBy(2));
 
-        assertThat(standby.holds()).as(why).isEqualTo(moves);
+        assertThat(standby.isHolder()).as(why).isEqualTo(moves);
         assertThat(holder.election
                         .term()
                         .filter(term -> term.fencingToken() == token)
@@ -83,8 +83,8 @@ class UnreachableWatchTest {
         holder.election.stop();
         nodes.advance(Duration.ofSeconds(12));
 
-        assertThat(early.works()).isEqualTo(goesFirst);
-        assertThat(late.works()).isEqualTo(!goesFirst);
+        assertThat(early.isWorking()).isEqualTo(goesFirst);
+        assertThat(late.isWorking()).isEqualTo(!goesFirst);
     }
 
     @Test
@@ -92,9 +92,9 @@ class UnreachableWatchTest {
         SimulatedPod holder = start("first", Sidecar.CURRENT, Application.WORKER);
         mark(holder, Duration.ofSeconds(5));
         nodes.advance(LONG);
-        assertThat(holder.works()).isTrue();
+        assertThat(holder.isWorking()).isTrue();
 
-        assertThat(start("second", Sidecar.CURRENT, Application.WORKER).works()).isTrue();
+        assertThat(start("second", Sidecar.CURRENT, Application.WORKER).isWorking()).isTrue();
     }
 
     private SimulatedPod start(String name, Sidecar sidecar, Application application) {

@@ -14,7 +14,7 @@ import java.util.Random;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
 
-/** Timers and a wall clock that advance only in {@link #pass}. */
+/** Timers and a wall clock that advance only in {@link #advance}. */
 public final class FakeTime implements Environment {
     private static final Instant START = Instant.parse("2026-11-23T12:00:00Z");
 
@@ -63,7 +63,7 @@ public final class FakeTime implements Environment {
         return Duration.between(START, now);
     }
 
-    public Duration untilNext() {
+    public Duration untilNextTimer() {
         return Duration.between(now, next().at());
     }
 
@@ -71,7 +71,7 @@ public final class FakeTime implements Environment {
         return tasks.stream().min(Comparator.comparing(Task::at)).orElseThrow();
     }
 
-    public void pass(Duration duration) {
+    public void advance(Duration duration) {
         Instant until = now.plus(duration);
         while (!tasks.isEmpty() && !next().at().isAfter(until)) {
             Task task = next();

@@ -26,7 +26,7 @@ final class PrioritySimulation {
     private static final Duration STEP = Duration.ofMillis(100);
 
     /** Enough for a lease, a validity, and a caller without an id that must keep asking. */
-    private static final Duration SETTLING = Duration.ofSeconds(35);
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(35);
 
     enum Rule {
         /** No more applications rely on a validity than the lock has holders. */
@@ -40,7 +40,7 @@ final class PrioritySimulation {
         /** Only a pod that has never asked yields, only to one that has kept asking, and never with WhenHeld. */
         OTHERS_KEEP_THE_LOCK,
         /** Without an event, no term begins. */
-        LOCK_RESTS
+        HOLDER_STABILIZES
     }
 
     private final VirtualNodes nodes;
@@ -50,8 +50,8 @@ final class PrioritySimulation {
     private final List<Application> applications;
     private final List<SimulatedPod> pods = new ArrayList<>();
     private final Set<Long> requested = new HashSet<>();
-    private final List<String> story = new ArrayList<>();
-    private final Map<Rule, String> broken = new EnumMap<>(Rule.class);
+    private final List<String> eventLog = new ArrayList<>();
+    private final Map<Rule, String> violations = new EnumMap<>(Rule.class);
     private boolean hasAnyWaited;
     private int created;
     private int terms;
@@ -77,19 +77,19 @@ final class PrioritySimulation {
     Map<Rule, String> run() {
         for (int round = 0; round < ROUNDS; round++) {
             do {
-                disturb();
-                pass(STEP.multipliedBy(nodes.random.nextInt(30)));
+                applyRandomChange();
+                advance(STEP.multipliedBy(nodes.random.nextInt(30)));
             } while (nodes.random.nextBoolean() || pods.size() <= lock.holders());
-            pass(SETTLING);
-            checkRest();
+            advance(SETTLE_TIME);
+            checkStable();
             if (nodes.random.nextBoolean()) {
                 holders().findFirst().ifPresent(this::checkFailover);
             }
         }
-        return broken;
+        return violations;
     }
 
-    private void disturb() {
+    private void applyRandomChange() {
         if (pods.size() < lock.holders() + nodes.random.nextInt(4)) {
             create();
             return;
@@ -123,14 +123,14 @@ final class PrioritySimulation {
         fault.accept(pod);
         pods.add(pod);
         pod.election.observe(event -> onEvent(pod, event));
-        pass(STEP.multipliedBy(nodes.random.nextInt(30)));
+        advance(STEP.multipliedBy(nodes.random.nextInt(30)));
         start(pod);
     }
 
     private void start(SimulatedPod pod) {
         if (pod.application == Application.NEVER_ASKS && pod.sidecar != Sidecar.WHEN_HELD) {
             pod.run(pick(applications));
-            hasAnyWaited |= waits(pod);
+            hasAnyWaited |= isWaiting(pod);
         }
         log(pod + " runs");
     }
@@ -139,7 +139,7 @@ final class PrioritySimulation {
         log(pod + " is deleted");
         pods.remove(pod);
         pod.election.close();
-        pass(STEP);
+        advance(STEP);
         pod.process.kill();
     }
 
@@ -153,23 +153,23 @@ final class PrioritySimulation {
         }
     }
 
-    private void checkRest() {
+    private void checkStable() {
         require(holders().count() == lock.holders(), Rule.SOMEBODY_HOLDS);
         require(
-                holders().noneMatch(PrioritySimulation::isIdle) || standbys().noneMatch(PrioritySimulation::waits),
+                holders().noneMatch(PrioritySimulation::isIdle) || standbys().noneMatch(PrioritySimulation::isWaiting),
                 Rule.IDLE_HOLDER_YIELDS);
         int before = terms;
-        pass(lock.leaseDuration());
-        require(terms == before, Rule.LOCK_RESTS);
-        hasAnyWaited = pods.stream().anyMatch(PrioritySimulation::waits);
+        advance(lock.leaseDuration());
+        require(terms == before, Rule.HOLDER_STABILIZES);
+        hasAnyWaited = pods.stream().anyMatch(PrioritySimulation::isWaiting);
     }
 
     private void checkFailover(SimulatedPod holder) {
         List<SimulatedPod> better = standbys().filter(pod -> !isIdle(pod)).toList();
         delete(holder);
         require(
-                better.stream().noneMatch(SimulatedPod::keepsAsking)
-                        || better.stream().anyMatch(SimulatedPod::holds),
+                better.stream().noneMatch(SimulatedPod::keepsPolling)
+                        || better.stream().anyMatch(SimulatedPod::isHolder),
                 Rule.WAITING_POD_GOES_FIRST);
     }
 
@@ -178,22 +178,22 @@ final class PrioritySimulation {
     }
 
     /** A released sidecar does not show others that its application waits. */
-    private static boolean waits(SimulatedPod pod) {
-        return pod.sidecar == Sidecar.CURRENT && pod.keepsAsking();
+    private static boolean isWaiting(SimulatedPod pod) {
+        return pod.sidecar == Sidecar.CURRENT && pod.keepsPolling();
     }
 
     private Stream<SimulatedPod> holders() {
-        return pods.stream().filter(SimulatedPod::holds);
+        return pods.stream().filter(SimulatedPod::isHolder);
     }
 
     private Stream<SimulatedPod> standbys() {
-        return pods.stream().filter(pod -> !pod.holds());
+        return pods.stream().filter(pod -> !pod.isHolder());
     }
 
-    private void pass(Duration time) {
+    private void advance(Duration time) {
         for (long step = 0; step < time.dividedBy(STEP); step++) {
             nodes.advance(STEP);
-            require(pods.stream().filter(SimulatedPod::works).count() <= lock.holders(), Rule.EXCLUSION);
+            require(pods.stream().filter(SimulatedPod::isWorking).count() <= lock.holders(), Rule.EXCLUSION);
         }
     }
 
@@ -203,11 +203,11 @@ final class PrioritySimulation {
 
     private void require(boolean isKept, Rule rule) {
         if (!isKept) {
-            broken.computeIfAbsent(rule, _ -> lock + "\n" + String.join("\n", story) + "\n" + pods);
+            violations.computeIfAbsent(rule, _ -> lock + "\n" + String.join("\n", eventLog) + "\n" + pods);
         }
     }
 
     private void log(String event) {
-        story.add(nodes.now() / 1_000_000 + " " + event);
+        eventLog.add(nodes.now() / 1_000_000 + " " + event);
     }
 }

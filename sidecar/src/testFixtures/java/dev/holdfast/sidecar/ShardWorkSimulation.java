@@ -32,16 +32,16 @@ final class ShardWorkSimulation {
     final List<Integer> overlaps = new ArrayList<>();
 
     /** Each time that a client has got a shard. */
-    final List<Arrival> arrivals = new ArrayList<>();
+    final List<ShardArrival> arrivals = new ArrayList<>();
 
     /** Whether a round of this pod on this shard fails if it ends now. */
-    BiPredicate<String, Integer> fails = (_, _) -> false;
+    BiPredicate<String, Integer> roundFails = (_, _) -> false;
 
     /** Whether a round of this pod on this shard never ends if it begins now. */
-    BiPredicate<String, Integer> hangs = (_, _) -> false;
+    BiPredicate<String, Integer> roundHangs = (_, _) -> false;
 
     /** Each round takes this long, and up to a tenth more. */
-    Duration round = Duration.ofMillis(20);
+    Duration roundDuration = Duration.ofMillis(20);
 
     /** For each shard, the pod of its last round if that has succeeded. */
     private final Map<Integer, SimulatedShardClient> succeededIn = new HashMap<>();
@@ -49,7 +49,7 @@ final class ShardWorkSimulation {
     private LockConfig config;
     private int started;
 
-    record Arrival(String pod, int shard) {}
+    record ShardArrival(String pod, int shard) {}
 
     ShardWorkSimulation(long seed, int shards) {
         this.nodes = new VirtualNodes(seed);
@@ -145,7 +145,7 @@ final class ShardWorkSimulation {
 
     void onShardArrived(SimulatedShardClient client, int shard) {
         succeededIn.remove(shard);
-        arrivals.add(new Arrival(client.pod.name, shard));
+        arrivals.add(new ShardArrival(client.pod.name, shard));
     }
 
     /** Returns how many nanoseconds the round takes. */
@@ -153,16 +153,16 @@ final class ShardWorkSimulation {
         if (clients.stream().anyMatch(other -> other != client && other.worksOn(shard, of))) {
             overlaps.add(shard);
         }
-        if (hangs.test(client.pod.name, shard)) {
+        if (roundHangs.test(client.pod.name, shard)) {
             succeededIn.remove(shard);
             return Duration.ofDays(1).toNanos();
         }
-        return round.toNanos() + nodes.random.nextLong(round.toNanos() / 10);
+        return roundDuration.toNanos() + nodes.random.nextLong(roundDuration.toNanos() / 10);
     }
 
     /** Returns whether the round has succeeded. */
     boolean onRoundEnded(SimulatedShardClient client, int shard) {
-        boolean hasFailed = fails.test(client.pod.name, shard);
+        boolean hasFailed = roundFails.test(client.pod.name, shard);
         succeededIn.compute(shard, (_, _) -> hasFailed ? null : client);
         return !hasFailed;
     }

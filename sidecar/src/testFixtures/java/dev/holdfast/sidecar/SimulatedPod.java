@@ -72,23 +72,23 @@ final class SimulatedPod implements WorkerHost {
     }
 
     /** Ends the start of an application that has never asked. */
-    void run(Application now) {
-        application = now;
-        if (now != Application.NEVER_ASKS) {
+    void run(Application newApplication) {
+        application = newApplication;
+        if (newApplication != Application.NEVER_ASKS) {
             priority.setPodPriority(Standing.WORKS);
             ask();
         }
     }
 
-    boolean keepsAsking() {
+    boolean keepsPolling() {
         return application == Application.WORKER || application == Application.POLLS_WITHOUT_ID;
     }
 
-    boolean holds() {
+    boolean isHolder() {
         return election.term().isPresent();
     }
 
-    boolean works() {
+    boolean isWorking() {
         return validUntil > now();
     }
 
@@ -100,7 +100,7 @@ final class SimulatedPod implements WorkerHost {
             election.term()
                     .ifPresent(term -> validUntil = now() + term.promise().toNanos());
         }
-        if (keepsAsking()) {
+        if (keepsPolling()) {
             process.after(POLL_PERIOD, this::ask);
         }
     }
@@ -196,6 +196,6 @@ final class SimulatedPod implements WorkerHost {
 
     @Override
     public String toString() {
-        return election.holder() + " (" + sidecar + ", " + application + (holds() ? ", holds)" : ")");
+        return election.holder() + " (" + sidecar + ", " + application + (isHolder() ? ", holds)" : ")");
     }
 }

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.sidecar.SimulatedShardPod.Grant;
-import dev.holdfast.sidecar.SimulatedShardPod.Polled;
+import dev.holdfast.sidecar.SimulatedShardPod.ShardPollResponse;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -92,7 +92,7 @@ final class SimulatedShardClient {
     }
 
     /** How many shards this client has, including those whose work backs off. */
-    int owned() {
+    int ownedShardCount() {
         return tasks.size();
     }
 
@@ -107,13 +107,13 @@ final class SimulatedShardClient {
     }
 
     private void poll() {
-        Polled polled = pod.poll(tasks.values().stream().map(task -> task.token).collect(Collectors.toSet()));
-        pollAfter(polled.pollAfter().toNanos());
-        boolean hasOtherCount = tasks.values().stream().anyMatch(task -> task.of != polled.of());
-        Map<Integer, Grant> grants = hasOtherCount ? Map.of() : polled.grants();
+        ShardPollResponse shardPollResponse = pod.poll(tasks.values().stream().map(task -> task.token).collect(Collectors.toSet()));
+        pollAfter(shardPollResponse.pollAfter().toNanos());
+        boolean hasOtherCount = tasks.values().stream().anyMatch(task -> task.of != shardPollResponse.of());
+        Map<Integer, Grant> grants = hasOtherCount ? Map.of() : shardPollResponse.grants();
         grants.forEach((shard, grant) -> {
             if (!tasks.containsKey(shard) && lastTokens.getOrDefault(shard, 0L) != grant.token()) {
-                begin(new Task(shard, polled.of(), grant.token()));
+                begin(new Task(shard, shardPollResponse.of(), grant.token()));
             }
         });
         for (Task task : tasks.values()) {

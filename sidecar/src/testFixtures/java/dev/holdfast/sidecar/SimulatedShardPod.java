@@ -39,7 +39,7 @@ final class SimulatedShardPod implements WorkerHost {
     record Grant(long token, Duration validFor, boolean isLeaving) {}
 
     /** The response to a poll, with the grants by shard number. */
-    record Polled(Map<Integer, Grant> grants, int of, Duration pollAfter) {}
+    record ShardPollResponse(Map<Integer, Grant> grants, int of, Duration pollAfter) {}
 
     SimulatedShardPod(VirtualNodes nodes, String name, Lock lock, int count) {
         this.nodes = nodes;
@@ -53,7 +53,7 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     /** Does what {@code ShardRoutes} does for a worker's poll. */
-    Polled poll(Set<Long> tokens) {
+    ShardPollResponse poll(Set<Long> tokens) {
         shards.asked(workers.takesShards());
         Workers.Response response = workers.poll(new Workers.Poll(WORKER, tokens, true, false));
         Map<Integer, Grant> grants = new HashMap<>();
@@ -68,7 +68,7 @@ final class SimulatedShardPod implements WorkerHost {
                                 term.get().fencingToken(), validFor, term.get().isHandingOver()));
             }
         }
-        return new Polled(grants, elections.size(), response.pollAfter());
+        return new ShardPollResponse(grants, elections.size(), response.pollAfter());
     }
 
     /** Does what {@code ShardRoutes} does when a worker resigns one shard. */

@@ -264,7 +264,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             ending.await("start", 1);
             bed.injectFaultAndReplacePods(() -> {
                 bed.a.kill();
-                bed.a.startAgain();
+                bed.a.restart();
             });
             Call starting = each.inA("key", "return", ZERO, "starting");
             assertThat(ending.cancel().result()).isEqualTo("cancelled");

@@ -68,7 +68,7 @@ class DotnetExampleTest {
         Process process = CommandLine.of("dotnet", folder + "/out/Example.dll")
                 .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                 .env("TMPDIR", folder.toString())
-                .env("HOLDFAST_URL", sidecar.base().toString())
+                .env("HOLDFAST_URL", sidecar.baseUrl().toString())
                 .start();
         processes.add(process);
         Thread.ofPlatform()

@@ -84,10 +84,10 @@ class EndOfTermTest extends Scenarios {
             dying.halt("KILL");
             bed.injectFaultAndReplacePods(() -> {
                 bed.a.kill(); // The next sidecar must know that this pod has had workers.
-                bed.a.startAgain();
+                bed.a.restart();
                 await().atMost(LONG_TIMEOUT)
                         .ignoreExceptions()
-                        .until(() -> bed.a.ask("/v1/locks").statusCode() == 200);
+                        .until(() -> bed.a.apiGet("/v1/locks").statusCode() == 200);
             });
 
             // The reader joins once, and the shards that it gets come back.

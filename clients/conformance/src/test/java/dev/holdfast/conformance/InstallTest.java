@@ -126,7 +126,7 @@ class InstallTest {
                                 + "/repository; cp ../repository/examples/from-your-language/*{eyed,orker}.* .; "
                                 + install)
                 .output();
-        String start = "export HOLDFAST_URL=" + sidecar.base() + "; name=%s; exec " + run;
+        String start = "export HOLDFAST_URL=" + sidecar.baseUrl() + "; name=%s; exec " + run;
 
         assertThat(CommandLine.bash(project, start.formatted("keyed") + " order-7")
                         .output()

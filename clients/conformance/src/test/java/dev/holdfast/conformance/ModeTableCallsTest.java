@@ -145,7 +145,7 @@ class ModeTableCallsTest {
 
         CommandResult result = CommandLine.of(command.split(" ", -1))
                 .with("--", "sh", "-c", "echo works in slot $HOLDFAST_SLOT")
-                .env("HOLDFAST_URL", pods.a.base())
+                .env("HOLDFAST_URL", pods.a.baseUrl())
                 .timeout(LONG_TIMEOUT)
                 .run();
 
@@ -165,7 +165,7 @@ class ModeTableCallsTest {
                 .replace("KEY", owner(cell))
                 .split(" ", -1);
         String body = cell.row().endsWith("LOCK/acquire") ? "{\"keys\": [\"a\", \"b\"]}" : "";
-        HttpRequest request = HttpRequest.newBuilder(URI.create(pods.a.base() + words[1]))
+        HttpRequest request = HttpRequest.newBuilder(URI.create(pods.a.baseUrl() + words[1]))
                 .method(words[0], BodyPublishers.ofString(body))
                 .build();
 
@@ -211,7 +211,7 @@ class ModeTableCallsTest {
             a = sidecar(folder, "a", owners);
             b = sidecar(folder, "b", drivers.keySet());
             for (var driver : drivers.entrySet()) {
-                add(driver.getKey(), driver.getValue(), a.base(), b.base());
+                add(driver.getKey(), driver.getValue(), a.baseUrl(), b.baseUrl());
             }
         }
 

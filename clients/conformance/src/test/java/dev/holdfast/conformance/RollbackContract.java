@@ -29,7 +29,7 @@ abstract class RollbackContract extends ClientContract implements SeveralHolders
         for (List<String> version : List.of(List.<String>of(), options, List.<String>of())) {
             try (var sidecar = new SidecarProcess("c", "saved", LONG_TIMEOUT, set, set.nodes(), environment, version);
                     HttpClient client = HttpClient.newHttpClient()) {
-                HttpRequest poll = HttpRequest.newBuilder(URI.create(sidecar.base() + "/v1/locks/saved/held"))
+                HttpRequest poll = HttpRequest.newBuilder(URI.create(sidecar.baseUrl() + "/v1/locks/saved/held"))
                         .header("Holdfast-Worker", "only")
                         .build();
                 String response = Awaitility.await()

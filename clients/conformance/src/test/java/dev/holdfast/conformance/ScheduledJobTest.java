@@ -27,7 +27,7 @@ class ScheduledJobTest extends Scenarios {
     void eachTickIsDoneOnce() throws IOException {
         try (SidecarProcess c = bed.sidecar("c")) {
             bed.run(each -> {
-                List<Driver> pods = new ArrayList<>(List.of(each.b(), each.start(c.base()), each.startInA()));
+                List<Driver> pods = new ArrayList<>(List.of(each.b(), each.start(c.baseUrl()), each.startInA()));
                 Random random = new Random(each.name().hashCode());
                 Map<String, List<Call>> ticks = new LinkedHashMap<>();
                 for (int tick = 1; tick <= TICKS; tick++) {

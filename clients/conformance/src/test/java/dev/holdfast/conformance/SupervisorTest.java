@@ -107,7 +107,7 @@ class SupervisorTest {
         var builder =
                 new ProcessBuilder(("target/holdfast-run --once --grace 0s " + lock + " -- sh -c").split(" ", -1));
         builder.command().add(script);
-        builder.environment().put("HOLDFAST_URL", pod.base());
+        builder.environment().put("HOLDFAST_URL", pod.baseUrl());
         supervisors.add(builder.start());
         return supervisors.getLast();
     }
@@ -131,12 +131,12 @@ class SupervisorTest {
         assertThat(run("reports", "true").waitFor()).isZero();
         await().until(() -> sidecar.log().contains("all workers have ended"));
         Callable<Long> token =
-                () -> new JsonObject(sidecar.ask("/v1/locks/reports").body()).getLong("fencingToken");
+                () -> new JsonObject(sidecar.apiGet("/v1/locks/reports").body()).getLong("fencingToken");
         Long first = await().until(token, Objects::nonNull);
 
         try (var other = sidecar("other")) {
             await().ignoreExceptions()
-                    .until(() -> other.ask("/v1/locks/reports").body().contains("Following"));
+                    .until(() -> other.apiGet("/v1/locks/reports").body().contains("Following"));
 
             await().during(LEASE.plusSeconds(2)).atMost(LEASE.plusSeconds(10)).until(token, first::equals);
         }
@@ -192,7 +192,7 @@ class SupervisorTest {
         }
 
         sidecar.terminate();
-        sidecar.startAgain();
+        sidecar.restart();
 
         Process leader = run("reports", "true");
         assertThat(run("--key k orders", "true").waitFor(6, TimeUnit.SECONDS)).isFalse();

@@ -46,7 +46,7 @@ abstract class WorkersContract extends Scenarios {
     void eachTermHasOneOfThreeProcessesInEachPod() {
         bed.run(each -> {
             List<Driver> processes =
-                    List.of(each.startInA(), each.startInA(), each.start(bed.b.base()), each.start(bed.b.base()));
+                    List.of(each.startInA(), each.startInA(), each.start(bed.b.baseUrl()), each.start(bed.b.baseUrl()));
             List<Holder> first = holders(each, each.a(), "hold");
             List<Call> calls = new ArrayList<>(first.stream().map(Holder::call).toList());
             calls.addAll(standbys(each, processes.get(0)));

@@ -16,11 +16,11 @@ class WorkersThroughARestartTest extends WorkersContract {
     void disturb() throws Exception {
         bed.injectRecoverableFault(() -> {
             bed.a.kill();
-            bed.a.startAgain();
+            bed.a.restart();
             Awaitility.await()
                     .atMost(LanguageClients.LONG_TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> bed.a.ask("/v1/locks/orders").statusCode() == 200);
+                    .until(() -> bed.a.apiGet("/v1/locks/orders").statusCode() == 200);
         });
     }
 }

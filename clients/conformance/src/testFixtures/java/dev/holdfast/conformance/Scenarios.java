@@ -160,7 +160,7 @@ abstract class Scenarios {
     }
 
     static void handOver(SidecarProcess sidecar, String lock) {
-        handOver(sidecar.base(), lock);
+        handOver(sidecar.baseUrl(), lock);
     }
 
     static void handOver(String url, String lock) {

@@ -54,7 +54,7 @@ final class Testbed extends LanguageClients {
         a = sidecar(folder, "a", lease, optionsOfA);
         b = sidecar(folder, "b", lease, List.of());
         for (var driver : drivers.entrySet()) {
-            add(driver.getKey(), driver.getValue(), a.base(), b.base());
+            add(driver.getKey(), driver.getValue(), a.baseUrl(), b.baseUrl());
         }
     }
 
@@ -89,7 +89,7 @@ final class Testbed extends LanguageClients {
     private static String endOfLog(String pod, SidecarProcess sidecar) {
         try {
             List<String> lines = sidecar.log().lines().toList();
-            return "\nthe sidecar of pod " + pod + " at " + sidecar.base() + " ends its log with:\n"
+            return "\nthe sidecar of pod " + pod + " at " + sidecar.baseUrl() + " ends its log with:\n"
                     + String.join("\n", lines.subList(Math.max(0, lines.size() - 8), lines.size()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);

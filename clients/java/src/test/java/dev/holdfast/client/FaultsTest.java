@@ -51,8 +51,8 @@ class FaultsTest {
         b = sidecar("pod-b", LEASE, Map.of());
         // In a pod, the application also starts only when its sidecar responds.
         await().atMost(LONG).until(() -> a.state().isPresent() && b.state().isPresent());
-        one = Holdfast.connect(URI.create(a.base()));
-        other = Holdfast.connect(URI.create(b.base()));
+        one = Holdfast.connect(URI.create(a.baseUrl()));
+        other = Holdfast.connect(URI.create(b.baseUrl()));
     }
 
     private SidecarProcess sidecar(String pod, Duration lease, Map<String, String> environment) throws Exception {
@@ -169,8 +169,8 @@ class FaultsTest {
         CountDownLatch working = new CountDownLatch(1);
         try (SidecarProcess c = sidecar("pod-c", length, Map.of());
                 SidecarProcess d = sidecar("pod-d", length, Map.of());
-                Holdfast third = Holdfast.connect(URI.create(c.base()));
-                Holdfast fourth = Holdfast.connect(URI.create(d.base()))) {
+                Holdfast third = Holdfast.connect(URI.create(c.baseUrl()));
+                Holdfast fourth = Holdfast.connect(URI.create(d.baseUrl()))) {
             Future<Boolean> first = threads.submit(() -> third.withKey("orders", "order-9", LONG, lease -> {
                 working.countDown();
                 Thread.sleep(length.multipliedBy(2));
@@ -200,7 +200,7 @@ class FaultsTest {
                         .encode());
         assertThat(one.acquire("orders", "order-10", LONG)).isPresent();
         try (SidecarProcess c = sidecar("pod-c", LEASE, Map.of("HOLDFAST_CONFIG", config.toString()));
-                Holdfast third = Holdfast.connect(URI.create(c.base()))) {
+                Holdfast third = Holdfast.connect(URI.create(c.baseUrl()))) {
             third.withKey("orders", "order-11", LONG, lease -> {});
             a.kill();
 
@@ -226,7 +226,7 @@ class FaultsTest {
         a.kill();
         Future<Boolean> waiting = threads.submit(() -> one.withKey("orders", "order-8", LONG, lease -> {}));
         Thread.sleep(500);
-        String port = Integer.toString(URI.create(a.base()).getPort());
+        String port = Integer.toString(URI.create(a.baseUrl()).getPort());
         try (SidecarProcess again = sidecar("pod-a", LEASE, Map.of("HOLDFAST_PORT", port))) {
             assertThat(waiting.get()).as(again.log()).isTrue();
         }
@@ -238,7 +238,7 @@ class FaultsTest {
         b.kill();
         Duration length = Duration.ofSeconds(15);
         try (SidecarProcess c = sidecar("pod-c", length, Map.of("HOLDFAST_STATE", state.toString()));
-                Holdfast third = Holdfast.connect(URI.create(c.base()))) {
+                Holdfast third = Holdfast.connect(URI.create(c.baseUrl()))) {
             AtomicInteger terms = new AtomicInteger();
             third.leader("reports").run(leadership -> {
                 assertThat(terms.incrementAndGet()).isOne();
@@ -246,10 +246,10 @@ class FaultsTest {
                 Lease key = third.acquire("orders", "order-12", LONG).orElseThrow();
                 assertThat(third.once("orders", "migrate", LONG, lease -> {
                             c.kill();
-                            c.startAgain(); // It does not listen yet when the client releases the key.
+                            c.restart(); // It does not listen yet when the client releases the key.
                         }))
                         .isTrue();
-                assertThat(c.ask("/v1/locks/orders/keys/migrate").body()).containsPattern("\"keptForMs\":[1-9]");
+                assertThat(c.apiGet("/v1/locks/orders/keys/migrate").body()).containsPattern("\"keptForMs\":[1-9]");
 
                 // Only an answer of the new process moves these deadlines.
                 for (Lease lease : List.of(leadership, key)) {

@@ -112,7 +112,7 @@ class ReadmeTest {
                             "-cp",
                             Path.of("target/classes").toAbsolutePath().toString(),
                             program.toString())
-                    .env("HOLDFAST_URL", sidecar.base())
+                    .env("HOLDFAST_URL", sidecar.baseUrl())
                     .output();
             assertThat(output.lines())
                     .containsExactly(

@@ -71,7 +71,7 @@ class SidecarShardsTest extends ShardsContract {
 
     @Override
     Holdfast connect(String pod) {
-        return Holdfast.connect(URI.create((pod.equals("a") ? a : b).base()));
+        return Holdfast.connect(URI.create((pod.equals("a") ? a : b).baseUrl()));
     }
 
     @Test
@@ -83,7 +83,7 @@ class SidecarShardsTest extends ShardsContract {
             Map<Integer, Long> before = tokens();
 
             a.kill();
-            a.startAgain();
+            a.restart();
 
             // After a whole lease, only answers of the new process can have kept the work alive.
             Thread.sleep(LEASE);

@@ -24,8 +24,8 @@ class SidecarTest extends HoldfastContract {
         a = sidecar("pod-a");
         b = sidecar("pod-b");
         // The sidecars have not started yet. The clients must wait for them.
-        one = Holdfast.connect(URI.create(a.base()));
-        other = Holdfast.connect(URI.create(b.base()));
+        one = Holdfast.connect(URI.create(a.baseUrl()));
+        other = Holdfast.connect(URI.create(b.baseUrl()));
     }
 
     private static SidecarProcess sidecar(String pod) throws Exception {
@@ -60,7 +60,7 @@ class SidecarTest extends HoldfastContract {
 
     @Override
     Holdfast another() {
-        return Holdfast.connect(URI.create(a.base()));
+        return Holdfast.connect(URI.create(a.baseUrl()));
     }
 
     @Override

@@ -79,7 +79,7 @@ class FrozenHolderTest {
         sql("CREATE TABLE fence (lock TEXT PRIMARY KEY, token BIGINT NOT NULL)");
         Process old = start(isolation, isFenced);
         try (BufferedReader output = old.inputReader();
-                Holdfast holdfast = Holdfast.connect(URI.create(b.base()))) {
+                Holdfast holdfast = Holdfast.connect(URI.create(b.baseUrl()))) {
             assertThat(output.readLine()).isEqualTo("has read");
             Signals.send("STOP", old);
 
@@ -105,7 +105,7 @@ class FrozenHolderTest {
                         postgres.jdbcUrl(),
                         Integer.toString(isolation),
                         Boolean.toString(isFenced))
-                .env("HOLDFAST_URL", a.base())
+                .env("HOLDFAST_URL", a.baseUrl())
                 .redirectErrors(ProcessBuilder.Redirect.INHERIT)
                 .start();
     }

@@ -120,7 +120,7 @@ class ShardsPageTest {
         CommandLine loop = CommandLine.of("bash", "-c", "trap exit TERM\n" + program.group(1))
                 .in(folder)
                 .env(postgres.environment())
-                .env(Map.of("HOLDFAST_URL", sidecar.base(), "POD", name, "no_proxy", "127.0.0.1"));
+                .env(Map.of("HOLDFAST_URL", sidecar.baseUrl(), "POD", name, "no_proxy", "127.0.0.1"));
         Pod pod = new Pod(name, sidecar, loop.start(config.resolve("log")));
         pods.add(pod);
         do {

@@ -32,7 +32,7 @@ class ReacquisitionTest extends ReacquisitionContract {
         Path output = folder.resolve("output");
         Process application = CommandLine.java("-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", Jdk.classPath())
                 .with(EndlessTask.class.getName(), "orders", "limited", "brief")
-                .env("HOLDFAST_URL", pods.sidecars.get(0).base())
+                .env("HOLDFAST_URL", pods.sidecars.get(0).baseUrl())
                 .start(output);
         try {
             await().atMost(PATIENCE).until(() -> Files.readString(output).contains("the tasks run"));
@@ -62,7 +62,7 @@ class ReacquisitionTest extends ReacquisitionContract {
 
         pods.sidecars.get(0).kill();
         await().atMost(PATIENCE).until(() -> log.count("hourly cannot be acquired again") >= 2);
-        pods.sidecars.get(0).startAgain();
+        pods.sidecars.get(0).restart();
 
         log.awaitMessage("hourly is held again");
         assertThat(log.count("hourly cannot be acquired again"))

@@ -45,7 +45,7 @@ final class Pods implements AutoCloseable {
             awaitNodes(sidecar);
         }
         clients = sidecars.stream()
-                .map(sidecar -> Holdfast.connect(URI.create(sidecar.base())))
+                .map(sidecar -> Holdfast.connect(URI.create(sidecar.baseUrl())))
                 .toList();
     }
 
@@ -53,7 +53,7 @@ final class Pods implements AutoCloseable {
     private static void awaitNodes(SidecarProcess sidecar) throws Exception {
         Instant deadline = Instant.now().plus(Duration.ofMinutes(1));
         while (sidecar.state().isEmpty()
-                || sidecar.ask("/v1/locks/orders/keys/any").statusCode() != 200) {
+                || sidecar.apiGet("/v1/locks/orders/keys/any").statusCode() != 200) {
             if (Instant.now().isAfter(deadline)) {
                 throw new AssertionError("the sidecar does not reach its nodes:\n" + sidecar.log());
             }
@@ -122,7 +122,7 @@ final class Pods implements AutoCloseable {
 
     /** Asks the last sidecar, which no test stops. */
     String state(String lock, String name) {
-        return HttpCalls.get(sidecars.getLast().base() + "/v1/locks/" + lock + "/keys/" + name)
+        return HttpCalls.get(sidecars.getLast().baseUrl() + "/v1/locks/" + lock + "/keys/" + name)
                 .body();
     }
 

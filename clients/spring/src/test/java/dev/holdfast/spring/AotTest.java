@@ -41,11 +41,11 @@ class AotTest {
                 SidecarProcess sidecar = new SidecarProcess(
                         "pod-a", "reports", lease, cluster.set(), cluster.set().nodes(), Map.of(), List.of())) {
             assertThat(start(Map.of(
-                            "HOLDFAST_URL", sidecar.base(),
+                            "HOLDFAST_URL", sidecar.baseUrl(),
                             "HOLDFAST_LEADER", "reports",
                             "SPRING_MAIN_LAZYINITIALIZATION", "true")))
                     .contains("leads reports");
-            assertThat(start(Map.of("HOLDFAST_URL", sidecar.base(), "HOLDFAST_LOCK", "orders")))
+            assertThat(start(Map.of("HOLDFAST_URL", sidecar.baseUrl(), "HOLDFAST_LOCK", "orders")))
                     .contains(
                             "has started with [holdfast, holdfastLockRegistry, holdfastHealthIndicator]",
                             "pays under orders/7");

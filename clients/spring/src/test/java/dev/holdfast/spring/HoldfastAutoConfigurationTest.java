@@ -132,7 +132,7 @@ class HoldfastAutoConfigurationTest {
                 SidecarProcess sidecar = new SidecarProcess(
                         "pod-a", "reports", lease, cluster.set(), cluster.set().nodes(), Map.of(), List.of())) {
             application
-                    .withPropertyValues("holdfast.url=" + sidecar.base(), "holdfast.lock=orders")
+                    .withPropertyValues("holdfast.url=" + sidecar.baseUrl(), "holdfast.lock=orders")
                     .run(context -> {
                         LockRegistry locks = context.getBean(LockRegistry.class);
                         int[] runs = new int[1];
@@ -163,7 +163,7 @@ class HoldfastAutoConfigurationTest {
         try (Warnings warnings = new Warnings()) {
             application
                     .withPropertyValues(
-                            "holdfast.url=" + sidecar.base(), "holdfast.lock=order", "holdfast.shedlock=reports")
+                            "holdfast.url=" + sidecar.baseUrl(), "holdfast.lock=order", "holdfast.shedlock=reports")
                     .run(context -> {
                         Health health = context.getBean(HealthIndicator.class).health();
                         assertThat(health.getStatus()).isEqualTo(Status.DOWN);

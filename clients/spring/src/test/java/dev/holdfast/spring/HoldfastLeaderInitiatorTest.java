@@ -66,7 +66,7 @@ class HoldfastLeaderInitiatorTest {
         Process start() throws IOException {
             Process started = CommandLine.java(
                             "-XX:-UsePerfData", "-cp", Jdk.classPath(), CandidateMain.class.getName())
-                    .env("HOLDFAST_URL", sidecar.base())
+                    .env("HOLDFAST_URL", sidecar.baseUrl())
                     .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                     .start();
             Thread.ofVirtual().start(() -> read(started));

@@ -91,7 +91,7 @@ class HoldfastLockRegistryTest {
             Map<String, String> environment = Map.of("HOLDFAST_CONFIG", folder.toString());
             try (SidecarProcess sidecar =
                             new SidecarProcess("a", "reports", lease, set, set.nodes(), environment, List.of());
-                    Holdfast holdfast = Holdfast.connect(URI.create(sidecar.base()));
+                    Holdfast holdfast = Holdfast.connect(URI.create(sidecar.baseUrl()));
                     Warnings warnings = new Warnings()) {
                 lockAndUnlock(new HoldfastLockRegistry(holdfast, "orders"));
                 assertThat(warnings.texts).isEmpty();

@@ -201,7 +201,7 @@ class LeaderOnlyTest {
         try (RedisCluster cluster = new RedisCluster(3, lease);
                 SidecarProcess a = sidecar("pod-a", cluster)) {
             Applications.withoutLocks()
-                    .withPropertyValues("holdfast.url=" + a.base())
+                    .withPropertyValues("holdfast.url=" + a.baseUrl())
                     .withBean(Reports.class)
                     .run(context -> {
                         Future<?> run = beginRun(context);
@@ -209,7 +209,7 @@ class LeaderOnlyTest {
                             await().atMost(Duration.ofSeconds(30))
                                     .until(() -> b.state().isPresent());
                             CompletableFuture<Boolean> hadEnded =
-                                    lead(Holdfast.connect(URI.create(b.base()))).thenApply(_ -> run.isDone());
+                                    lead(Holdfast.connect(URI.create(b.baseUrl()))).thenApply(_ -> run.isDone());
 
                             threads.submit(() -> a.resign("1s"));
                             await().until(() ->

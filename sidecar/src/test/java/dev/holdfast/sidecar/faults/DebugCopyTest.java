@@ -67,13 +67,13 @@ class DebugCopyTest {
                     "/v1/locks/payments/held",
                     "/v1/locks/payments/events",
                     "/v1/locks/orders/keys/7/hold")) {
-                assertSaysWhy(copy.ask(path));
+                assertSaysWhy(copy.apiGet(path));
             }
-            assertSaysWhy(copy.acquireLater("7", "{}").get());
-            assertThat(original.acquireLater("7", "{}").get().statusCode()).isEqualTo(201);
+            assertSaysWhy(copy.acquireAsync("7", "{}").get());
+            assertThat(original.acquireAsync("7", "{}").get().statusCode()).isEqualTo(201);
             // The application starts, also if it waits for Dapr's sidecar.
             assertThat(copy.probe("/startupz").statusCode()).isEqualTo(200);
-            assertThat(copy.ask("/v1.0/healthz/outbound").statusCode()).isEqualTo(204);
+            assertThat(copy.apiGet("/v1.0/healthz/outbound").statusCode()).isEqualTo(204);
             assertThat(copy.terminate()).isZero();
         }
     }

@@ -46,7 +46,7 @@ class EarlyEndTest {
                 cluster.set().nodes(),
                 Map.of("HOLDFAST_CONFIG", config.toString()),
                 List.of());
-        URI api = URI.create(sidecar.base());
+        URI api = URI.create(sidecar.baseUrl());
         hook = await().atMost(Duration.ofSeconds(40))
                 .ignoreException(ConnectException.class)
                 .until(() -> new Socket(api.getHost(), api.getPort() + 1), Socket::isConnected);

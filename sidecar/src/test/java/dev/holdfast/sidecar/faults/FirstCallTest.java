@@ -42,7 +42,7 @@ class FirstCallTest {
                         cluster.set().nodes(),
                         Map.of("HOLDFAST_CONFIG", config.toString()),
                         List.of());
-                Socket call = connect(URI.create(sidecar.base()))) {
+                Socket call = connect(URI.create(sidecar.baseUrl()))) {
             call.getOutputStream()
                     .write(
                             "POST /v1/locks/orders/keys/7/acquire HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"

@@ -49,7 +49,7 @@ class FullLoadTest {
                         "pod-a", "payments", LEASE, cluster.set(), cluster.set().nodes(), Map.of(), options)) {
             long token = sidecar.await(Duration.ofSeconds(40), state -> state.getBoolean("held"))
                     .getLong("fencingToken");
-            int port = URI.create(sidecar.base()).getPort();
+            int port = URI.create(sidecar.baseUrl()).getPort();
             try {
                 rememberRequestIds(port);
                 List<String> leases = holdKeys(port);

@@ -99,7 +99,7 @@ class HandoverTest {
             long token = a.await(PATIENCE, state -> state.getBoolean("held")).getLong("fencingToken");
             try (SidecarProcess b = following(sidecar("pod-b"), "pod-a")) {
                 a.annotate("payments", token + " pod-b");
-                await().during(LEASE).atMost(PATIENCE).until(() -> !b.holds());
+                await().during(LEASE).atMost(PATIENCE).until(() -> !b.isHolder());
                 assertThat(a.log()).contains("the hand-over waits").doesNotContain("HANDED_OVER");
 
                 a.state();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 class KeyFaultsTest extends TwoSidecars {
 
     private static JsonObject acquired(CompletableFuture<HttpResponse<String>> answer) throws Exception {
-        HttpResponse<String> response = answer.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        HttpResponse<String> response = answer.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         assertThat(response.statusCode()).as(response.body()).isEqualTo(201);
         return new JsonObject(response.body());
     }
@@ -31,14 +31,14 @@ class KeyFaultsTest extends TwoSidecars {
     }
 
     private CompletableFuture<HttpResponse<String>> waiterInB() {
-        CompletableFuture<HttpResponse<String>> waiter = b.acquireLater("key", "{\"wait\":\"40s\"}");
+        CompletableFuture<HttpResponse<String>> waiter = b.acquireAsync("key", "{\"wait\":\"40s\"}");
         await().during(Duration.ofMillis(300)).until(() -> !waiter.isDone());
         return waiter;
     }
 
     @Test
     void keyOfAKilledSidecarIsFreeAfterItsLease() throws Exception {
-        JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true}"));
+        JsonObject first = acquired(a.acquireAsync("key", "{\"autoRenew\":true}"));
         CompletableFuture<HttpResponse<String>> waiter = waiterInB();
         a.kill();
         assertLarger(acquired(waiter), first);
@@ -46,17 +46,17 @@ class KeyFaultsTest extends TwoSidecars {
 
     @Test
     void frozenSidecarNeverReportsAnExpiredKeyAsHeld() throws Exception {
-        JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true}"));
+        JsonObject first = acquired(a.acquireAsync("key", "{\"autoRenew\":true}"));
         try (EventReader stream = a.hold("held")) {
             assertThat(stream.next().held()).isTrue();
             CompletableFuture<HttpResponse<String>> waiter = waiterInB();
             a.signal("STOP");
             List<CompletableFuture<HttpResponse<String>>> askedWhileFrozen = new ArrayList<>();
             for (int i = 0; i < 20; i++) {
-                askedWhileFrozen.add(a.leaseLater(first.getString("leaseId")));
+                askedWhileFrozen.add(a.leaseAsync(first.getString("leaseId")));
             }
             JsonObject second = acquired(waiter);
-            acquired(b.acquireLater("held", "{\"wait\":\"40s\"}"));
+            acquired(b.acquireAsync("held", "{\"wait\":\"40s\"}"));
             a.signal("CONT");
             for (CompletableFuture<HttpResponse<String>> answer : askedWhileFrozen) {
                 assertThat(answer.get(20, TimeUnit.SECONDS).statusCode()).isEqualTo(410);
@@ -70,10 +70,10 @@ class KeyFaultsTest extends TwoSidecars {
 
     @Test
     void terminatedSidecarReleasesItsKeysAndAnswersItsWaiters() throws Exception {
-        JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true}"));
-        acquired(b.acquireLater("of-b", "{\"autoRenew\":true}"));
+        JsonObject first = acquired(a.acquireAsync("key", "{\"autoRenew\":true}"));
+        acquired(b.acquireAsync("of-b", "{\"autoRenew\":true}"));
         CompletableFuture<HttpResponse<String>> waiter = waiterInB();
-        CompletableFuture<HttpResponse<String>> waiterInA = a.acquireLater("of-b", "{\"wait\":\"60s\"}");
+        CompletableFuture<HttpResponse<String>> waiterInA = a.acquireAsync("of-b", "{\"wait\":\"60s\"}");
         await().during(Duration.ofMillis(300)).until(() -> !waiterInA.isDone());
         try (EventReader stream = a.hold("held")) {
             assertThat(stream.next().held()).isTrue();
@@ -88,7 +88,7 @@ class KeyFaultsTest extends TwoSidecars {
 
     @Test
     void hungNodeDelaysNeitherTheShutdownNorTheNextHolder() throws Exception {
-        JsonObject first = acquired(a.acquireLater("key", "{\"autoRenew\":true,\"leaseDuration\":\"2s\"}"));
+        JsonObject first = acquired(a.acquireAsync("key", "{\"autoRenew\":true,\"leaseDuration\":\"2s\"}"));
         CompletableFuture<HttpResponse<String>> waiter = waiterInB();
         proxiesOfA.getFirst().dropAllData();
         a.signal("TERM");

@@ -78,7 +78,7 @@ class OrderlyEndTest {
         }
 
         CompletableFuture<Boolean> acquireOneAfterAnother() {
-            return sidecar.acquireLater("moment-" + asked.getAndIncrement(), "{}")
+            return sidecar.acquireAsync("moment-" + asked.getAndIncrement(), "{}")
                     .thenCompose(this::release)
                     .handle((_, _) -> ending.get())
                     .thenCompose(isOver -> isOver ? CompletableFuture.completedFuture(true) : acquireOneAfterAnother());
@@ -86,7 +86,7 @@ class OrderlyEndTest {
 
         private CompletableFuture<HttpResponse<String>> release(HttpResponse<String> taken) {
             return taken.statusCode() == 201
-                    ? sidecar.releaseLater(new JsonObject(taken.body()).getString("leaseId"))
+                    ? sidecar.releaseAsync(new JsonObject(taken.body()).getString("leaseId"))
                     : CompletableFuture.completedFuture(taken);
         }
     }

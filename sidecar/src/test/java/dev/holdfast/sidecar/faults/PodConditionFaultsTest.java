@@ -73,7 +73,7 @@ class PodConditionFaultsTest {
     @Test
     void suspendedSidecarKeepsItsLeaseButThenDoesNotCampaignUntilTheLockResumes() throws Exception {
         long token = awaitHeld();
-        sidecar.change(settings -> settings.put("suspend", true));
+        sidecar.changeSettings(settings -> settings.put("suspend", true));
         await().atMost(PATIENCE)
                 .until(() -> sidecar.metrics().contains("holdfast_lock_suspended{lock=\"payments\"} 1"));
         awaitCondition(held(token));
@@ -81,7 +81,7 @@ class PodConditionFaultsTest {
         sidecar.annotate("payments", token + " holdfast-suspend");
         awaitCondition("False/Suspended/the lock is suspended, so it does not campaign");
 
-        sidecar.change(settings -> settings.put("suspend", false));
+        sidecar.changeSettings(settings -> settings.put("suspend", false));
         assertThat(awaitHeld()).isGreaterThan(token);
     }
 

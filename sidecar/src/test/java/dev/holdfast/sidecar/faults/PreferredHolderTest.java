@@ -80,7 +80,7 @@ class PreferredHolderTest {
         SidecarProcess relabelled = start("pod-c", start);
         SidecarProcess preferred = start("pod-d", start);
         // A pod must watch a silent holder for a whole lease. All begin that together only after the next renewal.
-        await().during(LEASE).atMost(PATIENCE).until(a::holds);
+        await().during(LEASE).atMost(PATIENCE).until(a::isHolder);
 
         a.kill();
         preferred.await(PATIENCE, state -> state.getBoolean("held"));

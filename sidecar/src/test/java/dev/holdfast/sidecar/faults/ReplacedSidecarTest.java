@@ -119,7 +119,7 @@ class ReplacedSidecarTest {
         long token = sidecar.state().orElseThrow().getLong("fencingToken");
         String held =
                 await().atMost(PATIENCE).until(() -> pod.condition("payments"), it -> !it.contains("never asked"));
-        String key = new JsonObject(sidecar.acquireLater("key", "{}").get().body()).getString("leaseId");
+        String key = new JsonObject(sidecar.acquireAsync("key", "{}").get().body()).getString("leaseId");
         try (TestPod.History history = pod.history("payments")) {
             Files.delete(state.resolve(
                     ".holdfast-" + pod.resource().get().getMetadata().getUid()));
@@ -128,11 +128,11 @@ class ReplacedSidecarTest {
             assertThat(sidecar.terminate()).isZero();
 
             assertThat(sidecar.log()).contains("only the sidecar is replaced").doesNotContain("handing over");
-            sidecar.startAgain();
+            sidecar.restart();
             JsonObject first = sidecar.await(PATIENCE, _ -> true);
             assertThat(first.getLong("fencingToken")).isEqualTo(token);
             assertThat(first.containsKey("handingOver")).isFalse();
-            assertThat(sidecar.leaseLater(key).get().statusCode()).isEqualTo(200);
+            assertThat(sidecar.leaseAsync(key).get().statusCode()).isEqualTo(200);
 
             // Only the new process can report the end of the term, so it has reached the API server by then.
             await().during(Duration.ofSeconds(1))
@@ -158,7 +158,7 @@ class ReplacedSidecarTest {
         assertThat(sidecar.terminate()).isZero();
 
         assertThat(sidecar.log()).contains("only the sidecar is replaced").doesNotContain("shard given up");
-        sidecar.startAgain();
+        sidecar.restart();
         sidecar.await(PATIENCE, _ -> true);
         assertThat(tokensOfShards(sidecar)).isEqualTo(tokens);
 
@@ -172,7 +172,7 @@ class ReplacedSidecarTest {
     }
 
     private static List<Long> tokensOfShards(SidecarProcess sidecar) throws Exception {
-        return new JsonObject(sidecar.ask("/v1/locks/jobs").body())
+        return new JsonObject(sidecar.apiGet("/v1/locks/jobs").body())
                 .getJsonArray("shards").stream()
                         .map(shard -> ((JsonObject) shard).getLong("fencingToken"))
                         .toList();

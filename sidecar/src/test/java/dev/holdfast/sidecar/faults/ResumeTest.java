@@ -122,10 +122,10 @@ class ResumeTest {
         SidecarProcess sidecar = start(LEASE, Map.of());
         long token = awaitToken(sidecar);
         String request = "{\"requestId\":\"r-1\",\"wait\":\"5s\"}";
-        JsonObject key = answer(201, sidecar.acquireLater("a%20b+c%2Fd", request));
-        JsonObject before = answer(200, sidecar.leaseLater(key.getString("leaseId")));
-        String released = answer(201, sidecar.acquireLater("released", "{}")).getString("leaseId");
-        assertThat(sidecar.releaseLater(released).get().statusCode()).isEqualTo(204);
+        JsonObject key = answer(201, sidecar.acquireAsync("a%20b+c%2Fd", request));
+        JsonObject before = answer(200, sidecar.leaseAsync(key.getString("leaseId")));
+        String released = answer(201, sidecar.acquireAsync("released", "{}")).getString("leaseId");
+        assertThat(sidecar.releaseAsync(released).get().statusCode()).isEqualTo(204);
         assertThat(dapr(sidecar, "lock", "me").getBoolean("success")).isTrue();
         String ofStream;
         try (EventReader stream = sidecar.hold("stream")) {
@@ -134,19 +134,19 @@ class ResumeTest {
         }
 
         proxies.forEach(FaultProxy::dropAllData); // The resumption must not need a node.
-        sidecar.startAgain();
+        sidecar.restart();
 
         JsonObject first = firstAnswer(sidecar);
         assertThat(first.getLong("fencingToken")).as(sidecar.log()).isEqualTo(token);
         assertThat(first.containsKey("handingOver")).isFalse();
-        JsonObject after = answer(200, sidecar.leaseLater(key.getString("leaseId")));
+        JsonObject after = answer(200, sidecar.leaseAsync(key.getString("leaseId")));
         assertThat(after.getLong("validForMs")).isLessThan(before.getLong("validForMs"));
         assertThat(after.put("validForMs", 0)).isEqualTo(before.put("validForMs", 0));
         proxies.forEach(FaultProxy::heal);
-        assertThat(answer(200, sidecar.acquireLater("a%20b+c%2Fd", request)).getString("leaseId"))
+        assertThat(answer(200, sidecar.acquireAsync("a%20b+c%2Fd", request)).getString("leaseId"))
                 .isEqualTo(key.getString("leaseId"));
-        answer(410, sidecar.leaseLater(released));
-        assertThat(answer(410, sidecar.leaseLater(ofStream)).getString("reason"))
+        answer(410, sidecar.leaseAsync(released));
+        assertThat(answer(410, sidecar.leaseAsync(ofStream)).getString("reason"))
                 .isEqualTo("restarted");
         String renew = "/v1/leases/" + key.getString("leaseId") + "/renew";
         await().atMost(PATIENCE)
@@ -165,7 +165,7 @@ class ResumeTest {
         SidecarProcess sidecar = start(lease, Map.of());
         long token = awaitToken(sidecar);
         String request = "{\"autoRenew\":true,\"requestId\":\"r-1\"}";
-        JsonObject key = answer(201, sidecar.acquireLater("key", request));
+        JsonObject key = answer(201, sidecar.acquireAsync("key", request));
         sidecar.kill();
         try (Redlock other = cluster.client("pod-b")) {
             assertThat(tokenOf(other.acquire(Lock.named("payments", LEASE), PATIENCE)))
@@ -173,12 +173,12 @@ class ResumeTest {
             assertThat(tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE)))
                     .isGreaterThan(key.getLong("fencingToken"));
 
-            sidecar.startAgain();
+            sidecar.restart();
 
             assertThat(firstAnswer(sidecar).getBoolean("held")).isFalse();
-            answer(410, sidecar.leaseLater(key.getString("leaseId")));
+            answer(410, sidecar.leaseAsync(key.getString("leaseId")));
             sidecar.await(PATIENCE, now -> TwoSidecars.holderIs(now, "pod-b"));
-            answer(409, sidecar.acquireLater("key", request));
+            answer(409, sidecar.acquireAsync("key", request));
             assertThat(sidecar.metrics()).doesNotContainPattern("leases_resumed_total\\{.*} [1-9]");
         }
     }
@@ -191,7 +191,7 @@ class ResumeTest {
     void releaseWithKeepForIsFinishedAfterAKill() throws Exception {
         SidecarProcess sidecar = start(LEASE, Map.of());
         awaitToken(sidecar);
-        String id = answer(201, sidecar.acquireLater("job", "{}")).getString("leaseId");
+        String id = answer(201, sidecar.acquireAsync("job", "{}")).getString("leaseId");
         proxies.forEach(FaultProxy::dropAllData);
         answer(503, sidecar.send("DELETE", "/v1/leases/" + id + "?keepFor=1h", ""));
         sidecar.kill();
@@ -200,12 +200,12 @@ class ResumeTest {
             Lock job = Lock.key("orders/job", LEASE);
             assertThat(other.inspect(job, 0).get()).isInstanceOf(Redlock.Inspection.HeldBy.class);
 
-            sidecar.startAgain();
+            sidecar.restart();
 
             firstAnswer(sidecar);
-            answer(410, sidecar.leaseLater(id));
+            answer(410, sidecar.leaseAsync(id));
             await().atMost(PATIENCE).until(() -> other.inspect(job, 0).get() instanceof Redlock.Inspection.Kept);
-            assertThat(answer(409, sidecar.acquireLater("job", "{}")).getLong("keptForMs"))
+            assertThat(answer(409, sidecar.acquireAsync("job", "{}")).getLong("keptForMs"))
                     .isGreaterThan(Duration.ofMinutes(55).toMillis());
         }
     }
@@ -214,18 +214,18 @@ class ResumeTest {
     void secondProcessOnTheSameFileResumesNothingAndSpoilsNothing() throws Exception {
         SidecarProcess first = start(LEASE, Map.of());
         long token = awaitToken(first);
-        String id = answer(201, first.acquireLater("key", "{}")).getString("leaseId");
+        String id = answer(201, first.acquireAsync("key", "{}")).getString("leaseId");
 
         SidecarProcess second = start(LEASE, Map.of());
 
         assertThat(firstAnswer(second).getBoolean("held")).isFalse();
-        answer(410, second.leaseLater(id));
+        answer(410, second.leaseAsync(id));
         assertThat(second.log()).containsOnlyOnce("leases are not saved");
         second.kill();
         first.kill();
-        first.startAgain();
+        first.restart();
         assertThat(firstAnswer(first).getLong("fencingToken")).isEqualTo(token);
-        answer(200, first.leaseLater(id));
+        answer(200, first.leaseAsync(id));
     }
 
     @Test
@@ -252,7 +252,7 @@ class ResumeTest {
             sidecar.kill();
             status.set(503);
 
-            sidecar.startAgain();
+            sidecar.restart();
 
             JsonObject leaving = sidecar.await(PATIENCE, now -> now.containsKey("handingOver"));
             assertThat(failures).hasValueGreaterThanOrEqualTo(10);
@@ -269,7 +269,7 @@ class ResumeTest {
         long token = awaitToken(sidecar);
         sidecar.kill();
 
-        sidecar.startAgain();
+        sidecar.restart();
 
         assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);
         assertThat(volume.resolve("leases")).isNotEmptyFile();
@@ -301,23 +301,23 @@ class ResumeTest {
     void sidecarGoesOnAfterTheApplicationChangesItsFileAndARestartCountsAsACrash(FileDamage damage) throws Exception {
         SidecarProcess sidecar = start(LEASE, Map.of());
         long token = awaitToken(sidecar);
-        String released = answer(201, sidecar.acquireLater("key", "{}")).getString("leaseId");
+        String released = answer(201, sidecar.acquireAsync("key", "{}")).getString("leaseId");
         Path file = state.resolve(".holdfast-pod-a");
         byte[] copy = Files.readAllBytes(file);
-        assertThat(sidecar.releaseLater(released).get().statusCode()).isEqualTo(204);
+        assertThat(sidecar.releaseAsync(released).get().statusCode()).isEqualTo(204);
         try (Redlock other = cluster.client("pod-b")) {
             tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE));
 
             damage.applyTo(file, copy);
 
-            String later = answer(201, sidecar.acquireLater("later", "{}")).getString("leaseId");
+            String later = answer(201, sidecar.acquireAsync("later", "{}")).getString("leaseId");
             assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);
             sidecar.kill();
-            sidecar.startAgain();
+            sidecar.restart();
 
             assertThat(firstAnswer(sidecar).getBoolean("held")).isFalse();
-            answer(410, sidecar.leaseLater(released));
-            answer(410, sidecar.leaseLater(later));
+            answer(410, sidecar.leaseAsync(released));
+            answer(410, sidecar.leaseAsync(later));
             // The promises of the killed process still hold, because its leases stay on the nodes until they expire.
             assertThat(other.inspect(Lock.named("payments", LEASE), 0).get())
                     .isInstanceOf(Redlock.Inspection.HeldBy.class);
@@ -333,7 +333,7 @@ class ResumeTest {
         long token = awaitToken(sidecar);
         sidecar.kill();
 
-        sidecar.startAgain();
+        sidecar.restart();
 
         sidecar.await(PATIENCE, now -> now.getJsonObject("quorum").getInteger("reachable") == 3);
         assertThat(firstAnswer(sidecar).getLong("fencingToken")).isEqualTo(token);

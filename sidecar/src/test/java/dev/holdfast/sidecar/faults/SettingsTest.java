@@ -86,12 +86,12 @@ class SettingsTest {
     void changedLeaseDurationAppliesWithoutLosingTheLease() throws Exception {
         try (SidecarProcess a = sidecar("pod-a")) {
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));
-            a.change(settings -> settings.put("leaseDuration", "1h"));
+            a.changeSettings(settings -> settings.put("leaseDuration", "1h"));
             await().atMost(PATIENCE).until(() -> a.log().contains("maxLeaseDuration"));
-            a.change(settings -> settings.put("leaseDuration", "8s"));
+            a.changeSettings(settings -> settings.put("leaseDuration", "8s"));
             await().atMost(PATIENCE).until(() -> a.log().contains("settings have changed"));
             assertThat(a.state().orElseThrow().getLong("fencingToken")).isEqualTo(held.getLong("fencingToken"));
-            a.change(settings ->
+            a.changeSettings(settings ->
                     settings.put("nodeSet", settings.getJsonObject("nodeSet").put("uid", "another")));
             await().atMost(PATIENCE).until(() -> a.log().contains("restart the workload's pods to apply"));
             assertThat(a.state().orElseThrow().getLong("fencingToken")).isEqualTo(held.getLong("fencingToken"));
@@ -119,9 +119,9 @@ class SettingsTest {
         try (var a = new SidecarProcess(
                 "pod-a", "payments", LEASE, cluster.set(), cluster.set().nodes(), environment, List.of())) {
             a.await(PATIENCE, _ -> true);
-            assertThat(a.acquireLater("k", "{\"leaseDuration\":\"7s\"}").join().body())
+            assertThat(a.acquireAsync("k", "{\"leaseDuration\":\"7s\"}").join().body())
                     .contains("100ms to 6s");
-            String lease = new JsonObject(a.acquireLater("k", "{\"leaseDuration\":\"6s\",\"wait\":\"20s\"}")
+            String lease = new JsonObject(a.acquireAsync("k", "{\"leaseDuration\":\"6s\",\"wait\":\"20s\"}")
                             .join()
                             .body())
                     .getString("leaseId");
@@ -146,7 +146,7 @@ class SettingsTest {
     void newMaxHoldAppliesToTheCurrentHolder() throws Exception {
         try (SidecarProcess a = sidecar("pod-a")) {
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));
-            a.change(settings -> settings.put("maxHold", "1s"));
+            a.changeSettings(settings -> settings.put("maxHold", "1s"));
             JsonObject next = a.await(
                     PATIENCE,
                     state -> state.getBoolean("held")
@@ -168,7 +168,7 @@ class SettingsTest {
         try (SidecarProcess a =
                 withHealthCheck("pod-a", application.getAddress().getPort(), "Always")) {
             a.await(PATIENCE, state -> state.getString("state").equals("Following"));
-            await().during(LEASE).until(() -> !a.holds());
+            await().during(LEASE).until(() -> !a.isHolder());
             status.set(200);
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));
             try (SidecarProcess b = sidecar("pod-b")) {
@@ -180,7 +180,7 @@ class SettingsTest {
 
                 assertThat(b.resign("5s")).isEqualTo(202);
                 b.await(PATIENCE, state -> !state.getBoolean("held"));
-                await().during(Duration.ofSeconds(1)).until(() -> !a.holds());
+                await().during(Duration.ofSeconds(1)).until(() -> !a.isHolder());
                 b.await(PATIENCE, state -> state.getBoolean("held"));
                 status.set(204);
                 assertThat(b.resign("30s")).isEqualTo(202);
@@ -189,12 +189,12 @@ class SettingsTest {
                 // Without a health check, the status of the application does not matter.
                 b.await(PATIENCE, state -> "pod-a".equals(holder(state)));
                 status.set(500);
-                a.change(settings -> {
+                a.changeSettings(settings -> {
                     settings.remove("appHealth");
                     return settings;
                 });
                 a.await(PATIENCE, state -> state.getBoolean("held"));
-                await().during(Duration.ofSeconds(1)).until(a::holds);
+                await().during(Duration.ofSeconds(1)).until(a::isHolder);
             }
         } finally {
             application.stop(0);
@@ -216,13 +216,13 @@ class SettingsTest {
             // So high that this many new failures would take longer than the test.
             changeThreshold(a, 10_000);
             await().atMost(PATIENCE).until(() -> a.log().contains("settings have changed"));
-            await().during(LEASE).until(() -> !a.holds());
+            await().during(LEASE).until(() -> !a.isHolder());
             status.set(200);
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));
 
             changeThreshold(a, 3);
             await().atMost(PATIENCE).until(() -> a.log().split("settings have changed", -1).length == 3);
-            await().during(LEASE).until(a::holds);
+            await().during(LEASE).until(a::isHolder);
             assertThat(a.state().orElseThrow().getLong("fencingToken")).isEqualTo(held.getLong("fencingToken"));
             status.set(500);
             a.await(PATIENCE, state -> !state.getBoolean("held"));
@@ -232,7 +232,7 @@ class SettingsTest {
     }
 
     private static void changeThreshold(SidecarProcess sidecar, int threshold) throws IOException {
-        sidecar.change(settings ->
+        sidecar.changeSettings(settings ->
                 settings.put("appHealth", settings.getJsonObject("appHealth").put("failureThreshold", threshold)));
     }
 
@@ -246,16 +246,16 @@ class SettingsTest {
         int port = FreePorts.pair();
         try (SidecarProcess a = withHealthCheck("pod-a", port, "WhenHeld")) {
             JsonObject held = a.await(PATIENCE, state -> state.getBoolean("held"));
-            await().during(Duration.ofSeconds(1)).until(a::holds);
+            await().during(Duration.ofSeconds(1)).until(a::isHolder);
             AtomicInteger asked = new AtomicInteger();
             HttpServer application = application(port, 200, asked);
             await().atMost(PATIENCE).until(() -> asked.get() > 2);
             application.stop(0);
-            await().during(Duration.ofSeconds(1)).until(a::holds);
+            await().during(Duration.ofSeconds(1)).until(a::isHolder);
             assertThat(a.state().orElseThrow().getLong("fencingToken")).isEqualTo(held.getLong("fencingToken"));
 
             application = application(port, 500, asked);
-            await().during(Duration.ofSeconds(1)).until(a::holds);
+            await().during(Duration.ofSeconds(1)).until(a::isHolder);
             application.stop(0);
             asked.set(0);
             application = application(port, 200, asked);

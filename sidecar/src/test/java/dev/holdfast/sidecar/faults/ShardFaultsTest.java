@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.faults.AskingApplication.Turn;
+import dev.holdfast.sidecar.faults.PollingApplication.ShardTerm;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,7 +39,7 @@ class ShardFaultsTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    private final List<AskingApplication> workers = new ArrayList<>();
+    private final List<PollingApplication> workers = new ArrayList<>();
     private final List<FaultProxy> proxies = new ArrayList<>();
     private RedisCluster cluster;
 
@@ -53,17 +53,17 @@ class ShardFaultsTest {
 
     @AfterEach
     void stopAndCheckThePromises() throws Exception {
-        workers.forEach(AskingApplication::close);
+        workers.forEach(PollingApplication::close);
         for (FaultProxy proxy : proxies) {
             proxy.close();
         }
         cluster.close();
-        Map<Integer, List<Turn>> byShard = workers.stream()
-                .flatMap(worker -> worker.turns().stream())
+        Map<Integer, List<ShardTerm>> byShard = workers.stream()
+                .flatMap(worker -> worker.terms().stream())
                 // An answer that arrives after its promise has ended allows no work.
-                .filter(turn -> turn.until() - turn.from() > 0)
-                .sorted(Comparator.comparingLong(Turn::from))
-                .collect(groupingBy(Turn::shard));
+                .filter(shardTerm -> shardTerm.until() - shardTerm.from() > 0)
+                .sorted(Comparator.comparingLong(ShardTerm::from))
+                .collect(groupingBy(ShardTerm::shard));
         assertThat(byShard).hasSizeGreaterThanOrEqualTo(SHARDS);
         byShard.values().forEach(turns -> {
             for (int i = 1; i < turns.size(); i++) {
@@ -77,11 +77,11 @@ class ShardFaultsTest {
         });
     }
 
-    private AskingApplication start(String pod) throws IOException {
+    private PollingApplication start(String pod) throws IOException {
         return start(pod, SHARDS, LEASE, cluster.set().nodes());
     }
 
-    private AskingApplication start(String pod, int shards, Duration lease, List<Endpoint> nodes) throws IOException {
+    private PollingApplication start(String pod, int shards, Duration lease, List<Endpoint> nodes) throws IOException {
         Path config = folder.resolve(pod);
         JsonObject lock = SidecarProcess.config("jobs", "Shards", lease, cluster.set(), nodes)
                 .put("shards", shards);
@@ -91,7 +91,7 @@ class ShardFaultsTest {
                 "HOLDFAST_SHARED_MEMORY",
                         Files.createDirectories(config.resolve("state")).toString(),
                 "HOLDFAST_MACHINE", "machine-of-" + pod);
-        workers.add(new AskingApplication(
+        workers.add(new PollingApplication(
                 new SidecarProcess(pod, "jobs", lease, cluster.set(), nodes, environment, List.of())));
         return workers.getLast();
     }
@@ -101,11 +101,11 @@ class ShardFaultsTest {
     }
 
     /** Waits until these applications have all shards, and differ by one at most. Returns the token of each shard. */
-    private static Map<Integer, Long> awaitEven(AskingApplication... among) {
+    private static Map<Integer, Long> awaitEven(PollingApplication... among) {
         Map<Integer, Long> all = new HashMap<>();
         await().untilAsserted(() -> {
             all.clear();
-            for (AskingApplication worker : among) {
+            for (PollingApplication worker : among) {
                 Map<Integer, Long> own = worker.tokens();
                 assertThat(own)
                         .as(worker.sidecar.log())
@@ -118,14 +118,14 @@ class ShardFaultsTest {
     }
 
     private long turns() {
-        return workers.stream().mapToLong(worker -> worker.turns().size()).sum();
+        return workers.stream().mapToLong(worker -> worker.terms().size()).sum();
     }
 
     @Test
     void threeSidecarsDivideTheShardsAndOutliveAStopAndACrash() throws Exception {
-        AskingApplication a = start("pod-a");
-        AskingApplication b = start("pod-b");
-        AskingApplication c = start("pod-c");
+        PollingApplication a = start("pod-a");
+        PollingApplication b = start("pod-b");
+        PollingApplication c = start("pod-c");
         awaitEven(a, b, c);
         // Four looks at the roster. Before a pod has seen the last moves there, it may name other standbys.
         Thread.sleep(LEASE.dividedBy(2));
@@ -149,9 +149,9 @@ class ShardFaultsTest {
         for (Endpoint node : cluster.set().nodes()) {
             proxies.add(new FaultProxy(node));
         }
-        AskingApplication a = start(
+        PollingApplication a = start(
                 "pod-a", SHARDS, LEASE, proxies.stream().map(FaultProxy::endpoint).toList());
-        AskingApplication b = start("pod-b");
+        PollingApplication b = start("pod-b");
         awaitEven(a, b);
 
         a.sidecar.signal("STOP");
@@ -168,14 +168,14 @@ class ShardFaultsTest {
 
     @Test
     void applicationThatStopsAskingLosesItsShardsAlthoughItsPodIsProbedAndListed() throws Exception {
-        AskingApplication a = start("pod-a");
-        AskingApplication b = start("pod-b");
+        PollingApplication a = start("pod-a");
+        PollingApplication b = start("pod-b");
         awaitEven(a, b);
 
-        a.stopAsking();
+        a.stopPolling();
 
         await().until(() -> {
-            a.sidecar.ask("/v1/locks");
+            a.sidecar.apiGet("/v1/locks");
             a.sidecar.metrics();
             return b.tokens().size() == SHARDS;
         });
@@ -184,34 +184,34 @@ class ShardFaultsTest {
 
     @Test
     void podWithAnotherNumberTakesNothingUntilTheOldPodHasChangedToo() throws Exception {
-        AskingApplication old = start("pod-a");
+        PollingApplication old = start("pod-a");
         Map<Integer, Long> tokens = awaitEven(old);
 
-        AskingApplication next = start("pod-b", 32, LEASE, cluster.set().nodes());
+        PollingApplication next = start("pod-b", 32, LEASE, cluster.set().nodes());
 
         next.sidecar.await(PATIENCE, state -> state.getString("state").equals("OtherShardCount"));
-        await().during(LEASE.multipliedBy(2)).until(() -> next.turns().isEmpty());
+        await().during(LEASE.multipliedBy(2)).until(() -> next.terms().isEmpty());
         assertThat(old.tokens()).isEqualTo(tokens);
 
-        old.sidecar.change(lock -> lock.put("shards", 32));
+        old.sidecar.changeSettings(lock -> lock.put("shards", 32));
         await().until(() -> next.tokens().size() == 16 && old.tokens().size() == 16);
         // The shards of two numbers divide the same work, so none of them may overlap.
-        long lastPromise = old.turns().stream()
-                .filter(turn -> tokens.containsValue(turn.token()))
-                .mapToLong(Turn::until)
+        long lastPromise = old.terms().stream()
+                .filter(shardTerm -> tokens.containsValue(shardTerm.token()))
+                .mapToLong(ShardTerm::until)
                 .max()
                 .orElseThrow();
-        assertThat(next.turns()).allMatch(turn -> turn.from() - lastPromise >= 0);
+        assertThat(next.terms()).allMatch(shardTerm -> shardTerm.from() - lastPromise >= 0);
     }
 
     @Test
     void restartedSidecarKeepsItsShardsAndTokens() throws Exception {
-        AskingApplication a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
-        AskingApplication b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());
+        PollingApplication a = start("pod-a", SHARDS, LONG_LEASE, cluster.set().nodes());
+        PollingApplication b = start("pod-b", SHARDS, LONG_LEASE, cluster.set().nodes());
         Map<Integer, Long> tokens = awaitEven(a, b);
 
         a.sidecar.kill();
-        a.sidecar.startAgain();
+        a.sidecar.restart();
 
         assertThat(a.sidecar.await(PATIENCE, _ -> true).getJsonArray("shards")).hasSize(SHARDS / 2);
         await().until(() -> a.sidecar.log().contains("this pod takes part in the shards"));

@@ -33,7 +33,7 @@ class SidecarFaultsTest extends TwoSidecars {
     void nextHolderAfterAKilledOneHasALargerToken() throws Exception {
         long token = tokenOfA();
         a.kill();
-        JsonObject state = b.await(PATIENCE, held -> held.getBoolean("held"));
+        JsonObject state = b.await(AWAIT_TIMEOUT, held -> held.getBoolean("held"));
         assertThat(token(state)).isGreaterThan(token);
     }
 
@@ -42,7 +42,7 @@ class SidecarFaultsTest extends TwoSidecars {
         long token = tokenOfA();
         int code = a.terminate();
         assertThat(code).isZero();
-        JsonObject state = b.await(PATIENCE, held -> held.getBoolean("held"));
+        JsonObject state = b.await(AWAIT_TIMEOUT, held -> held.getBoolean("held"));
         assertThat(token(state)).isGreaterThan(token);
         awaitHandoverToB("payments");
     }
@@ -53,16 +53,16 @@ class SidecarFaultsTest extends TwoSidecars {
         a.signal("STOP");
         List<CompletableFuture<JsonObject>> askedWhileFrozen = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
-            askedWhileFrozen.add(a.stateLater());
+            askedWhileFrozen.add(a.stateAsync());
         }
-        JsonObject successor = b.await(PATIENCE, state -> state.getBoolean("held"));
+        JsonObject successor = b.await(AWAIT_TIMEOUT, state -> state.getBoolean("held"));
         a.signal("CONT");
         for (CompletableFuture<JsonObject> answer : askedWhileFrozen) {
             assertThat(answer.get(20, TimeUnit.SECONDS).getBoolean("held")).isFalse();
         }
-        a.await(PATIENCE, state -> !state.getBoolean("held") && holderIs(state, "pod-b"));
+        a.await(AWAIT_TIMEOUT, state -> !state.getBoolean("held") && holderIs(state, "pod-b"));
         assertThat(token(successor)).isGreaterThan(token);
-        assertThat(b.holds()).isTrue();
+        assertThat(b.isHolder()).isTrue();
     }
 
     @Test
@@ -73,7 +73,7 @@ class SidecarFaultsTest extends TwoSidecars {
             a.signal("STOP");
             List<CompletableFuture<JsonObject>> askedWhileFrozen = new ArrayList<>();
             for (int i = 0; i < 20; i++) {
-                askedWhileFrozen.add(a.stateLater("?until=held&timeout=1s"));
+                askedWhileFrozen.add(a.stateAsync("?until=held&timeout=1s"));
             }
             CompletableFuture<EventReader> streamedWhileFrozen = CompletableFuture.supplyAsync(() -> {
                 try {
@@ -82,7 +82,7 @@ class SidecarFaultsTest extends TwoSidecars {
                     throw new AssertionError(e);
                 }
             });
-            JsonObject successor = b.await(PATIENCE, state -> state.getBoolean("held"));
+            JsonObject successor = b.await(AWAIT_TIMEOUT, state -> state.getBoolean("held"));
             a.signal("CONT");
             assertThat(events.await(event -> !event.name().equals(":")).name()).isEqualTo("lost");
             for (CompletableFuture<JsonObject> answer : askedWhileFrozen) {
@@ -105,7 +105,7 @@ class SidecarFaultsTest extends TwoSidecars {
         List<Socket> readers = new ArrayList<>();
         try {
             for (int i = 0; i < 1000; i++) {
-                Socket reader = a.unreadEvents();
+                Socket reader = a.openUnreadEventStream();
                 readers.add(reader);
                 assertThat(reader.getInputStream().read()).isEqualTo('H');
             }
@@ -127,7 +127,7 @@ class SidecarFaultsTest extends TwoSidecars {
         List<Socket> silent = new ArrayList<>();
         try {
             for (int i = 0; i < 1000; i++) {
-                silent.add(a.unreadMetrics());
+                silent.add(a.openUnreadMetricsConnection());
             }
             assertThat(a.metrics()).contains("holdfast_node_state");
             assertThat(tokenOfA()).isEqualTo(token);
@@ -144,20 +144,20 @@ class SidecarFaultsTest extends TwoSidecars {
         proxiesOfA.forEach(FaultProxy::dropAllData);
         CompletableFuture<JsonObject> successor = CompletableFuture.supplyAsync(() -> {
             try {
-                return b.await(PATIENCE, state -> state.getBoolean("held"));
+                return b.await(AWAIT_TIMEOUT, state -> state.getBoolean("held"));
             } catch (Exception e) {
                 throw new AssertionError(e);
             }
         });
         while (!successor.isDone()) {
             // Reads b first. Otherwise b could begin to hold between the two answers, after a has stopped.
-            boolean bHolds = b.holds();
-            boolean aHolds = a.holds();
+            boolean bHolds = b.isHolder();
+            boolean aHolds = a.isHolder();
             assertThat(bHolds && aHolds).isFalse();
         }
         assertThat(token(successor.get())).isGreaterThan(token);
         proxiesOfA.forEach(FaultProxy::heal);
-        a.await(PATIENCE, state -> holderIs(state, "pod-b"));
+        a.await(AWAIT_TIMEOUT, state -> holderIs(state, "pod-b"));
     }
 
     @Test
@@ -169,7 +169,7 @@ class SidecarFaultsTest extends TwoSidecars {
             Thread.sleep(20);
         }
         cluster.server(1).start();
-        a.await(PATIENCE, state -> state.getJsonObject("quorum").getInteger("reachable") == 3);
+        a.await(AWAIT_TIMEOUT, state -> state.getJsonObject("quorum").getInteger("reachable") == 3);
         assertThat(tokenOfA()).isEqualTo(token);
     }
 
@@ -187,9 +187,9 @@ class SidecarFaultsTest extends TwoSidecars {
                 InvalidResponse.NESTED_WITHOUT_END,
                 InvalidResponse.A_MILLION_ERRORS)) {
             proxiesOfA.get(2).rewriteResponses(answer);
-            a.await(PATIENCE, state -> state.getJsonObject("quorum").getInteger("reachable") == 2);
+            a.await(AWAIT_TIMEOUT, state -> state.getJsonObject("quorum").getInteger("reachable") == 2);
             proxiesOfA.get(2).rewriteResponses(UnaryOperator.identity());
-            a.await(PATIENCE, state -> state.getJsonObject("quorum").getInteger("reachable") == 3);
+            a.await(AWAIT_TIMEOUT, state -> state.getJsonObject("quorum").getInteger("reachable") == 3);
             assertThat(tokenOfA()).as(answer.name()).isEqualTo(token);
         }
     }
@@ -199,8 +199,8 @@ class SidecarFaultsTest extends TwoSidecars {
         long token = tokenOfA();
         cluster.server(0).kill();
         cluster.server(1).kill();
-        a.await(PATIENCE, state -> state.getString("state").equals("NoQuorum"));
-        b.await(PATIENCE, state -> state.getString("state").equals("NoQuorum"));
+        a.await(AWAIT_TIMEOUT, state -> state.getString("state").equals("NoQuorum"));
+        b.await(AWAIT_TIMEOUT, state -> state.getString("state").equals("NoQuorum"));
         cluster.server(0).start();
         cluster.server(1).start();
         long next = 0;

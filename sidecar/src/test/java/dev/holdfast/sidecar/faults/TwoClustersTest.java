@@ -68,7 +68,7 @@ class TwoClustersTest {
     @Test
     void namesakesShareALockAndTellEachOtherApart() throws Exception {
         long token = startWithoutTheThirdCluster();
-        dub.change(file -> file.put("suspend", false));
+        dub.changeSettings(file -> file.put("suspend", false));
         bothSeeTheHolderIn("fra", fra, dub);
         aKeyHasOneHolderInBoth();
         handOverToDub(token);
@@ -80,7 +80,7 @@ class TwoClustersTest {
     private long startWithoutTheThirdCluster() throws Exception {
         fra.await(PATIENCE, _ -> true);
         dub.await(PATIENCE, _ -> true);
-        assertThat(fra.ask(HERE).statusCode()).isEqualTo(503);
+        assertThat(fra.apiGet(HERE).statusCode()).isEqualTo(503);
 
         // One file is enough, of either mode, because both locks have one engine.
         JsonArray two = JsonArray.of("dub", "fra");
@@ -107,11 +107,11 @@ class TwoClustersTest {
         assertThat(following.getString("cluster")).isEqualTo(other);
         assertThat(following.getBoolean("held")).isFalse();
 
-        assertThat(json(200, active.ask("/")).getString("name")).isEqualTo(POD);
-        assertThat(json(200, passive.ask("/")).getString("name")).isEqualTo(POD + "." + cluster);
+        assertThat(json(200, active.apiGet("/")).getString("name")).isEqualTo(POD);
+        assertThat(json(200, passive.apiGet("/")).getString("name")).isEqualTo(POD + "." + cluster);
 
-        assertThat(holder(json(200, active.ask(HERE)))).isEqualTo(POD + " in " + cluster);
-        assertThat(holder(json(423, passive.ask(HERE)))).isEqualTo(POD + " in " + cluster);
+        assertThat(holder(json(200, active.apiGet(HERE)))).isEqualTo(POD + " in " + cluster);
+        assertThat(holder(json(423, passive.apiGet(HERE)))).isEqualTo(POD + " in " + cluster);
         // The whole network can read these, so they have neither a pod nor the time that is in the token.
         String open = "{\"lock\":\"payments\",\"here\":%s,\"cluster\":\"%s\",\"holder\":{\"cluster\":\"%s\"}}";
         assertThat(json(200, active.probe(HERE + "?nocache=1")).encode())
@@ -125,26 +125,26 @@ class TwoClustersTest {
     }
 
     private void aKeyHasOneHolderInBoth() throws Exception {
-        json(201, dub.acquireLater("7", "{\"wait\":\"30s\",\"autoRenew\":true}").get());
+        json(201, dub.acquireAsync("7", "{\"wait\":\"30s\",\"autoRenew\":true}").get());
 
         JsonObject refusal =
-                json(409, fra.acquireLater("7", "{\"wait\":\"200ms\"}").get());
+                json(409, fra.acquireAsync("7", "{\"wait\":\"200ms\"}").get());
         assertThat(holder(refusal)).isEqualTo("payments-0 in dub");
         assertThat(refusal.getString("detail")).contains("pod payments-0 of cluster dub");
-        assertThat(holder(json(200, fra.ask("/v1/locks/orders/keys/7")))).isEqualTo("payments-0 in dub");
-        assertThat(json(200, fra.ask("/v1/locks/orders")).getString("cluster")).isEqualTo("fra");
-        assertThat(json(200, fra.ask("/v1/leases")).getJsonArray("leases")).isEmpty();
-        assertThat(json(200, dub.ask("/v1/leases")).getJsonArray("leases")).hasSize(1);
+        assertThat(holder(json(200, fra.apiGet("/v1/locks/orders/keys/7")))).isEqualTo("payments-0 in dub");
+        assertThat(json(200, fra.apiGet("/v1/locks/orders")).getString("cluster")).isEqualTo("fra");
+        assertThat(json(200, fra.apiGet("/v1/leases")).getJsonArray("leases")).isEmpty();
+        assertThat(json(200, dub.apiGet("/v1/leases")).getJsonArray("leases")).hasSize(1);
     }
 
     private void handOverToDub(long token) throws Exception {
         // A bare name is a pod of the same cluster. The old token makes the request harmless.
         dub.annotate("payments", "1 payments-1");
         try (EventReader events = fra.events();
-                EventReader names = new EventReader(HttpClient.newHttpClient(), URI.create(fra.base() + "/sse"))) {
+                EventReader names = new EventReader(HttpClient.newHttpClient(), URI.create(fra.baseUrl() + "/sse"))) {
             assertThat(names.next().data().getString("name")).isEqualTo(POD);
             // From now on only dub campaigns, so that the lock can be without a holder later.
-            fra.change(file -> file.put("suspend", true));
+            fra.changeSettings(file -> file.put("suspend", true));
             fra.annotate("payments", token + " .dub");
 
             assertThat(dub.await(PATIENCE, state -> state.getBoolean("held")).getLong("fencingToken"))
@@ -164,7 +164,7 @@ class TwoClustersTest {
 
         for (SidecarProcess each : List.of(fra, dub)) {
             await().atMost(PATIENCE)
-                    .until(() -> holder(json(423, each.ask(HERE))).equals("none"));
+                    .until(() -> holder(json(423, each.apiGet(HERE))).equals("none"));
         }
         await().atMost(PATIENCE).until(() -> fra.metrics().contains(elsewhere("fra", 0)));
     }
@@ -174,7 +174,7 @@ class TwoClustersTest {
 
         // The first answer must say so, although the election has not noticed yet.
         assertThat(json(503, fra.probe(HERE)).getBoolean("here")).isFalse();
-        assertThat(holder(json(503, fra.ask(HERE)))).isEqualTo("none");
+        assertThat(holder(json(503, fra.apiGet(HERE)))).isEqualTo("none");
     }
 
     private static String elsewhere(String cluster, int value) {

@@ -40,7 +40,7 @@ class WithoutDnsTest {
                     Map.of(),
                     List.of("-Djdk.net.hosts.file=" + hosts))) {
                 sidecar.await(PATIENCE, state -> state.getString("state").equals("NoQuorum"));
-                sidecar.change(file -> {
+                sidecar.changeSettings(file -> {
                     file.getJsonObject("nodeSet").put("clusterIPs", JsonObject.of(HOST, "127.0.0.1"));
                     return file;
                 });

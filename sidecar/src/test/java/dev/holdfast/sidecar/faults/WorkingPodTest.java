@@ -90,7 +90,7 @@ class WorkingPodTest {
 
     @Test
     void crashingPodHoldsWhileItIsAloneAndThenLetsAWorkingOneGoFirst() throws Exception {
-        pod.crash();
+        pod.reportCrashLoop();
         inPod("Always");
         awaitCondition("True/");
         await().during(Duration.ofSeconds(2)).until(() -> pod.condition("payments"), now -> now.startsWith("True/"));
@@ -111,7 +111,7 @@ class WorkingPodTest {
     /** A container that started with the lock is restarted without asking for it. */
     @Test
     void crashingApplicationThatStartedWithTheLockKeepsIt() throws Exception {
-        pod.crash();
+        pod.reportCrashLoop();
         inPod("WhenHeld");
         awaitCondition("True/");
         follower();
@@ -133,12 +133,12 @@ class WorkingPodTest {
         long asked = System.nanoTime();
         Duration promised = Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"));
         CompletableFuture<Long> began =
-                next.stateLater("?until=held&timeout=30s").thenApply(_ -> System.nanoTime());
+                next.stateAsync("?until=held&timeout=30s").thenApply(_ -> System.nanoTime());
 
         assertThat(promised).isPositive().isLessThan(grace.plusMillis(501));
         // No signal follows, as when the kubelet hangs.
         assertThat(began.join()).isGreaterThan(Math.max(asked + promised.toNanos(), hook + grace.toNanos()));
-        assertThat(next.holds()).isTrue();
+        assertThat(next.isHolder()).isTrue();
         await().until(() ->
                 next.metrics().contains("holdfast_lock_handover_duration_seconds_count{lock=\"payments\"} 1"));
     }
@@ -181,7 +181,7 @@ class WorkingPodTest {
         holder.signal("TERM");
         awaitCondition("False/NotHeld/stopping");
 
-        pod.finish();
+        pod.reportCompleted();
 
         token(next);
         assertThat(System.nanoTime()).as("the end of the last promise").isLessThan(promisedUntil);

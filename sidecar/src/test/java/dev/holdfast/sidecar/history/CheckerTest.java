@@ -3,17 +3,17 @@ package dev.holdfast.sidecar.history;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.sidecar.history.Checker.Rule;
-import dev.holdfast.sidecar.history.Checker.Terms;
+import dev.holdfast.sidecar.history.Checker.LockSettings;
 import dev.holdfast.sidecar.history.Checker.Violation;
-import dev.holdfast.sidecar.history.History.Calm;
+import dev.holdfast.sidecar.history.History.FaultsEnded;
 import dev.holdfast.sidecar.history.History.Client;
 import dev.holdfast.sidecar.history.History.Disturbance;
 import dev.holdfast.sidecar.history.History.Effect;
 import dev.holdfast.sidecar.history.History.Event;
-import dev.holdfast.sidecar.history.History.Forgotten;
+import dev.holdfast.sidecar.history.History.Abandoned;
 import dev.holdfast.sidecar.history.History.Held;
 import dev.holdfast.sidecar.history.History.HungUp;
-import dev.holdfast.sidecar.history.History.Kept;
+import dev.holdfast.sidecar.history.History.FinalContent;
 import dev.holdfast.sidecar.history.History.Lease;
 import dev.holdfast.sidecar.history.History.Lost;
 import dev.holdfast.sidecar.history.History.Stopped;
@@ -32,9 +32,9 @@ class CheckerTest {
     private static final Client B = new Client("pod-b", "poller", false);
 
     private static final Duration LEASE = Duration.ofSeconds(1);
-    private static final Map<String, Terms> LOCKS = Map.of(
-            "lock", new Terms("Leader", LEASE, Duration.ZERO, Duration.ZERO, 1),
-            "delayed", new Terms("Mutex", LEASE, Duration.ofMillis(500), Duration.ZERO, 1));
+    private static final Map<String, LockSettings> LOCKS = Map.of(
+            "lock", new LockSettings("Leader", LEASE, Duration.ZERO, Duration.ZERO, 1),
+            "delayed", new LockSettings("Mutex", LEASE, Duration.ofMillis(500), Duration.ZERO, 1));
 
     private static long ms(long millis) {
         return Duration.ofMillis(millis).toNanos();
@@ -135,8 +135,8 @@ class CheckerTest {
     @Test
     void acknowledgedWritesAreKept() {
         Written write = new Written(new Lease("lock", 1), "x", ms(10));
-        assertThat(broken(write, new Kept("lock", List.of("y"), ms(20)))).containsExactly(Rule.ACKNOWLEDGED_WRITES);
-        assertThat(broken(write, new Kept("lock", List.of("x", "y"), ms(20)))).isEmpty();
+        assertThat(broken(write, new FinalContent("lock", List.of("y"), ms(20)))).containsExactly(Rule.ACKNOWLEDGED_WRITES);
+        assertThat(broken(write, new FinalContent("lock", List.of("x", "y"), ms(20)))).isEmpty();
     }
 
     @Test
@@ -145,7 +145,7 @@ class CheckerTest {
         Held early = held(B, "delayed/key", 2, 1399, 2000);
         Held late = held(B, "delayed/key", 2, 1400, 2000);
         for (Event vanished : List.of(
-                new Forgotten(first.lease(), ms(20)),
+                new Abandoned(first.lease(), ms(20)),
                 done(Effect.VANISHED, 200, 2000),
                 done(Effect.UNHEALTHY, 200, 900))) {
             assertThat(broken(first, vanished, early)).containsExactly(Rule.DELAY_AFTER_LOSS);
@@ -159,7 +159,7 @@ class CheckerTest {
     void handoverAtTheVeryEndOfALeaseNeedsNoLockDelay() {
         Held first = held(A, "delayed/key", 1, 10, 900);
         Held early = held(B, "delayed/key", 2, 1399, 2000);
-        Forgotten vanished = new Forgotten(first.lease(), ms(20));
+        Abandoned vanished = new Abandoned(first.lease(), ms(20));
 
         assertThat(broken(first, vanished, done(Effect.HANDOVER, 1009, 2000), early))
                 .isEmpty();
@@ -186,21 +186,21 @@ class CheckerTest {
 
     @Test
     void locksAreHeldAgainAfterTheLastFault() {
-        long latest = 1000 + LEASE.plus(Checker.PATIENCE).toMillis();
+        long latest = 1000 + LEASE.plus(Checker.EVENT_DELAY_TOLERANCE).toMillis();
         Held before = held(A, "lock", 1, 10, 900);
-        Calm calm = new Calm(ms(1000));
-        assertThat(broken(before, calm, held(B, "lock", 2, latest, latest + 900)))
+        FaultsEnded faultsEnded = new FaultsEnded(ms(1000));
+        assertThat(broken(before, faultsEnded, held(B, "lock", 2, latest, latest + 900)))
                 .isEmpty();
-        assertThat(broken(before, calm, held(B, "lock", 2, latest + 1, latest + 900)))
+        assertThat(broken(before, faultsEnded, held(B, "lock", 2, latest + 1, latest + 900)))
                 .containsExactly(Rule.HELD_AGAIN);
-        assertThat(broken(before, calm)).containsExactly(Rule.HELD_AGAIN);
+        assertThat(broken(before, faultsEnded)).containsExactly(Rule.HELD_AGAIN);
     }
 
     @Test
     void keyIsFreeAfterItsCallerHungUp() {
         HungUp hungUp = new HungUp("delayed/key", ms(100));
-        Calm calm = new Calm(ms(1000));
-        assertThat(broken(hungUp, calm, held(B, "delayed/key", 2, 110, 900))).isEmpty();
-        assertThat(broken(held(B, "delayed/key", 2, 50, 90), hungUp, calm)).containsExactly(Rule.HELD_WITHOUT_CALLER);
+        FaultsEnded faultsEnded = new FaultsEnded(ms(1000));
+        assertThat(broken(hungUp, faultsEnded, held(B, "delayed/key", 2, 110, 900))).isEmpty();
+        assertThat(broken(held(B, "delayed/key", 2, 50, 90), hungUp, faultsEnded)).containsExactly(Rule.HELD_WITHOUT_CALLER);
     }
 }

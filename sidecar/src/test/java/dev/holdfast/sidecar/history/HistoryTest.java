@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.history.Checker.Rule;
-import dev.holdfast.sidecar.history.Checker.Terms;
+import dev.holdfast.sidecar.history.Checker.LockSettings;
 import dev.holdfast.sidecar.history.Checker.Violation;
 import dev.holdfast.sidecar.history.Nemesis.Mode;
 import java.nio.file.Files;
@@ -37,25 +37,25 @@ class HistoryTest {
     private static final Duration DELAY = Duration.ofMillis(500);
     private static final Duration HOLD = Duration.ofSeconds(2);
 
-    private static final Map<String, Terms> LOCKS = Map.of(
+    private static final Map<String, LockSettings> LOCKS = Map.of(
             "boss",
-            new Terms("Leader", LEASE, Duration.ZERO, HOLD, 1),
-            Pod.SHIFT,
-            new Terms("Leader", LEASE, DELAY, Duration.ZERO, 1),
-            Pod.TEAM,
-            new Terms("Leader", LEASE, Duration.ZERO, Duration.ZERO, 1),
+            new LockSettings("Leader", LEASE, Duration.ZERO, HOLD, 1),
+            Pod.HANDOVER_LOCK,
+            new LockSettings("Leader", LEASE, DELAY, Duration.ZERO, 1),
+            Pod.MULTI_WORKER_LOCK,
+            new LockSettings("Leader", LEASE, Duration.ZERO, Duration.ZERO, 1),
             "tasks",
-            new Terms("Mutex", LEASE, Duration.ZERO, HOLD, 1),
+            new LockSettings("Mutex", LEASE, Duration.ZERO, HOLD, 1),
             "rooms",
-            new Terms("Mutex", LEASE, DELAY, Duration.ZERO, 1),
+            new LockSettings("Mutex", LEASE, DELAY, Duration.ZERO, 1),
             "crew",
-            new Terms("Leader", LEASE, Duration.ZERO, HOLD, 2),
+            new LockSettings("Leader", LEASE, Duration.ZERO, HOLD, 2),
             "tools",
-            new Terms("Mutex", LEASE, Duration.ZERO, Duration.ZERO, 2),
-            Pod.STEADY,
-            new Terms("Leader", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1),
-            Pod.SLOW,
-            new Terms("Mutex", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1));
+            new LockSettings("Mutex", LEASE, Duration.ZERO, Duration.ZERO, 2),
+            Pod.LONG_LEASE_LEADER_LOCK,
+            new LockSettings("Leader", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1),
+            Pod.LONG_LEASE_MUTEX_LOCK,
+            new LockSettings("Mutex", LONG_LEASE, Duration.ZERO, Duration.ZERO, 1));
 
     @TempDir
     private Path directory;
@@ -112,8 +112,8 @@ class HistoryTest {
                             .as("a sidecar that is back in time resumes")
                             .isTrue();
                 }
-                applications.calmDown();
-                history.add(new History.Calm(history.now()));
+                applications.stopHangUps();
+                history.add(new History.FaultsEnded(history.now()));
                 awaitThatAllLocksAreHeldAgain(history);
             }
         } finally {
@@ -124,9 +124,9 @@ class HistoryTest {
     }
 
     private static void awaitThatAllLocksAreHeldAgain(History history) throws InterruptedException {
-        long latest = history.now() + LONG_LEASE.plus(Checker.PATIENCE).toNanos();
+        long latest = history.now() + LONG_LEASE.plus(Checker.EVENT_DELAY_TOLERANCE).toNanos();
         while (history.now() < latest
-                && !Checker.notHeldYet(LOCKS, history.events()).isEmpty()) {
+                && !Checker.checkLiveness(LOCKS, history.events()).isEmpty()) {
             Thread.sleep(100);
         }
     }

@@ -66,7 +66,7 @@ class ApiServerTest extends TwoPods {
         assertProblem(old, 409, "does not hold payments with fencing token " + (token - 1));
         assertThat(resigned.statusCode()).isEqualTo(200);
         assertThat(new JsonObject(resigned.body()).getBoolean("held")).isFalse();
-        pods.leadByA();
+        pods.makePodALeader();
     }
 
     @Test

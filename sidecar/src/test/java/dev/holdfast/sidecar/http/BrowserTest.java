@@ -25,7 +25,7 @@ class BrowserTest {
     @CsvSource({"localhost, true", "foreign.test, false"})
     void onlyALocalPageCanAcquireAKey(String host, boolean acquires, @TempDir Path profile) throws Exception {
         assumeTrue(Executables.has("chromium"), "needs chromium");
-        ApiFixture pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, Duration.ofMinutes(1));
+        ApiFixture pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, Duration.ofMinutes(1));
         try {
             CountDownLatch answered = new CountDownLatch(1);
             // A browser sends this request without asking the server first.

@@ -127,7 +127,7 @@ class DaprRoutesTest extends TwoPods {
             for (int round = 0; round < 20; round++) {
                 String resource = "race-" + round;
                 List<CompletableFuture<HttpResponse<String>>> calls = ports.stream()
-                        .map(port -> pods.postLater(
+                        .map(port -> pods.postAsync(
                                 port,
                                 "/v1.0-alpha1/lock/orders",
                                 body(resource, "me").encode()))
@@ -183,7 +183,7 @@ class DaprRoutesTest extends TwoPods {
 
     @Test
     void resourceIsAKeyOfTheLock() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "shared", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "shared", "");
         assertThat(lock(pods.portOfB, "shared", "me")).isFalse();
         assertThat(unlock(pods.portOfA, "shared", "me")).isEqualTo(2);
         pods.delete(pods.portOfA, "/v1/leases/" + taken.getString("leaseId"));

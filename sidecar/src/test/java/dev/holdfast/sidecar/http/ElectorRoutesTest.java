@@ -17,7 +17,7 @@ class ElectorRoutesTest {
     void holderIsShownAndItsChangeIsStreamed() throws Exception {
         ApiFixture pods = new ApiFixture();
         try {
-            pods.leadByA();
+            pods.makePodALeader();
             try (EventReader reader = pods.events(pods.portOfB, "/sse")) {
                 JsonObject leader = new JsonObject(pods.get(pods.portOfB, "/").body());
                 assertThat(leader.fieldNames()).containsExactly("name", "last_update");

@@ -28,12 +28,12 @@ class GeneratedClientTest {
     void generatedGoClientHoldsKeysAndParsesTheResponses(@TempDir Path directory) throws Exception {
         assumeTrue(Executables.has("go") && Executables.has("mvn"), "needs go and mvn");
         // Long leases, so that no key expires between two calls on a busy machine.
-        ApiFixture pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, Duration.ofSeconds(10));
+        ApiFixture pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, Duration.ofSeconds(10));
         try {
             Path tests = build(pods.get(pods.portOfA, "/openapi.yaml").body(), directory);
             try (ShardedPod sharded = new ShardedPod(pods, "pod-c", "outbox", 2, Duration.ofSeconds(10))) {
                 sharded.await("", state -> !state.getJsonArray("shards").isEmpty());
-                pods.leadByA();
+                pods.makePodALeader();
 
                 String output = CommandLine.of(tests.toString(), "-test.v")
                         .env("HOLDER_URL", ApiFixture.uri(pods.portOfA, "").toString())

@@ -25,7 +25,7 @@ class HeldWaitTest extends TwoPods {
 
     @BeforeEach
     void lead() throws Exception {
-        pods.leadByA();
+        pods.makePodALeader();
     }
 
     private static JsonObject json(HttpResponse<String> response) {
@@ -36,7 +36,7 @@ class HeldWaitTest extends TwoPods {
     @Test
     void callWaitsUntilThePodHoldsTheLock() throws Exception {
         assertThat(json(pods.get(pods.portOfA, UNTIL_HELD)).getBoolean("held")).isTrue();
-        CompletableFuture<HttpResponse<String>> waiting = pods.getLater(pods.portOfB, UNTIL_HELD);
+        CompletableFuture<HttpResponse<String>> waiting = pods.getAsync(pods.portOfB, UNTIL_HELD);
         assertThat(waiting).isNotDone();
         pods.resign(pods.portOfA, "2s");
         JsonObject state = json(waiting.get(20, TimeUnit.SECONDS));
@@ -70,7 +70,7 @@ class HeldWaitTest extends TwoPods {
     @Test
     void callersThatHangUpMakeRoomForOthers() throws Exception {
         List<Socket> callers = new ArrayList<>();
-        for (int i = 0; i < ApiFixture.WAITING; i++) {
+        for (int i = 0; i < ApiFixture.MAX_WAITING_CALLS; i++) {
             Socket socket = new Socket(InetAddress.getLoopbackAddress(), pods.portOfB);
             socket.getOutputStream()
                     .write(("GET " + (i % 2 == 0 ? UNTIL_HELD : "/v1/locks/payments/events")
@@ -80,7 +80,7 @@ class HeldWaitTest extends TwoPods {
         }
         String oneMore = UNTIL_HELD + "&timeout=1ms";
         await().untilAsserted(() ->
-                assertProblem(pods.get(pods.portOfB, oneMore), 429, "at most " + ApiFixture.WAITING + " calls"));
+                assertProblem(pods.get(pods.portOfB, oneMore), 429, "at most " + ApiFixture.MAX_WAITING_CALLS + " calls"));
         assertProblem(pods.get(pods.portOfB, "/v1/locks/payments/events"), 429, "calls wait");
         assertProblem(pods.get(pods.portOfB, "/sse"), 429, "calls wait");
         for (Socket caller : callers) {

@@ -42,7 +42,7 @@ class HereRoutesTest {
 
     @Test
     void anyHolderIsHereAndNoAnswerNamesACluster() throws Exception {
-        pods.leadByA();
+        pods.makePodALeader();
         var answer = pods.get(pods.portOfB, "/v1/locks/payments/here");
 
         assertThat(answer.statusCode()).isEqualTo(200);
@@ -92,7 +92,7 @@ class HereRoutesTest {
                 .toCompletableFuture()
                 .get(10, TimeUnit.SECONDS);
 
-        var answers = Stream.generate(() -> pods.getLater(port, "/")).limit(3).toList();
+        var answers = Stream.generate(() -> pods.getAsync(port, "/")).limit(3).toList();
         await().atMost(PATIENCE).until(() -> calls.get() == 3);
         assertThat(begun).hasSize(1);
         begun.getFirst().complete(new Inspection.Free());
@@ -100,7 +100,7 @@ class HereRoutesTest {
             assertThat(answer.get().statusCode()).isEqualTo(200);
         }
 
-        var later = pods.getLater(port, "/");
+        var later = pods.getAsync(port, "/");
         await().atMost(PATIENCE).until(() -> calls.get() == 4);
         assertThat(begun).hasSize(2);
         assertThat(later).isNotDone();

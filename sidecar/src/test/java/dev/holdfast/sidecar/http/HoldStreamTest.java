@@ -40,7 +40,7 @@ class HoldStreamTest extends TwoPods {
     }
 
     private CompletableFuture<HttpResponse<String>> waiterInB(String key) {
-        return pods.postLater(
+        return pods.postAsync(
                 pods.portOfB,
                 "/v1/locks/orders/keys/" + key + "/acquire",
                 "{\"wait\":\"30s\",\"leaseDuration\":\"1s\"}");
@@ -133,7 +133,7 @@ class HoldStreamTest extends TwoPods {
     void streamReportsTheLossAfterMaxHold() throws Exception {
         try (EventReader stream = pods.events(pods.portOfA, "/v1/locks/bounded/keys/hoarded/hold")) {
             Event acquired = stream.next();
-            JsonObject next = pods.take(pods.portOfB, "bounded", "hoarded", "{\"wait\":\"30s\"}");
+            JsonObject next = pods.acquireKey(pods.portOfB, "bounded", "hoarded", "{\"wait\":\"30s\"}");
             Event lost = stream.await("lost");
 
             assertThat(lost.name()).isEqualTo("lost");

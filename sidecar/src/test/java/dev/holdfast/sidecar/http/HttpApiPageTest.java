@@ -27,7 +27,7 @@ class HttpApiPageTest {
     @BeforeEach
     void start() throws Exception {
         pods = new ApiFixture();
-        pods.leadByA();
+        pods.makePodALeader();
     }
 
     @AfterEach
@@ -68,7 +68,7 @@ class HttpApiPageTest {
             return here;
         }
         // Uses a new key each time, because an earlier command may have kept its key.
-        String id = pods.take(pods.portOfA, "order-" + ++orders, "").getString("leaseId");
+        String id = pods.acquireKey(pods.portOfA, "order-" + ++orders, "").getString("leaseId");
         return here.replaceAll(LEASE + "[A-Za-z0-9_-]+", LEASE + id);
     }
 

@@ -23,9 +23,9 @@ class LeaseListTest extends TwoPods {
 
     @Test
     void aPodListsItsOwnKeysWithoutTheRightToReleaseThem() throws Exception {
-        JsonObject second = pods.take(pods.portOfA, "b", RENEWED);
-        JsonObject first = pods.take(pods.portOfA, "a", RENEWED);
-        JsonObject released = pods.take(pods.portOfA, "c", RENEWED);
+        JsonObject second = pods.acquireKey(pods.portOfA, "b", RENEWED);
+        JsonObject first = pods.acquireKey(pods.portOfA, "a", RENEWED);
+        JsonObject released = pods.acquireKey(pods.portOfA, "c", RENEWED);
         pods.delete(pods.portOfA, "/v1/leases/" + released.getString("leaseId"));
 
         assertThat(list(pods.portOfA, "?lock=orders"))

@@ -29,7 +29,7 @@ class LockEventsTest {
     @BeforeEach
     void start() throws Exception {
         pods = new ApiFixture();
-        pods.leadByA();
+        pods.makePodALeader();
     }
 
     @AfterEach

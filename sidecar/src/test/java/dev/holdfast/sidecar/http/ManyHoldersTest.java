@@ -45,7 +45,7 @@ class ManyHoldersTest {
 
             holders.forEach(holder -> holder.result().close());
             await().atMost(PATIENCE).until(() -> pods.leases.held().isEmpty());
-            pods.take(pods.portOfB, "key-0", "{\"wait\":\"1s\"}");
+            pods.acquireKey(pods.portOfB, "key-0", "{\"wait\":\"1s\"}");
         } finally {
             pods.close();
         }

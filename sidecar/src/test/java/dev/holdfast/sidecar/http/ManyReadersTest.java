@@ -26,9 +26,9 @@ class ManyReadersTest {
 
     @Test
     void allStreamsReceiveTheLossAndOneMoreIsRefused() throws Exception {
-        ApiFixture pods = new ApiFixture(ApiServer.MOST_WAITING, ApiFixture.KEYS, ApiFixture.LEASE);
+        ApiFixture pods = new ApiFixture(ApiServer.MOST_WAITING, ApiFixture.MAX_KEYS, ApiFixture.LEASE);
         try {
-            pods.leadByA();
+            pods.makePodALeader();
             NetClient client = pods.vertx.createNetClient();
             List<Future<NetSocket>> readers = new ArrayList<>();
             for (int i = 0; i < ApiServer.MOST_WAITING; i++) {

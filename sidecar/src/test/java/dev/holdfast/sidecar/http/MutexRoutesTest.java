@@ -61,9 +61,9 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void onlyOnePodHoldsAKeyAndTokensRise() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "invoice-7", "");
+        JsonObject first = pods.acquireKey(pods.portOfA, "invoice-7", "");
         HttpResponse<String> refused = acquireInB("invoice-7", "{\"leaseDuration\":\"100ms\"}");
-        JsonObject other = pods.take(pods.portOfA, "invoice-8", "");
+        JsonObject other = pods.acquireKey(pods.portOfA, "invoice-8", "");
         JsonObject state = new JsonObject(pods.get(pods.portOfA, lease(first)).body());
         HttpResponse<String> released = pods.delete(pods.portOfA, lease(first));
         HttpResponse<String> second = acquireInB("invoice-7", "");
@@ -116,7 +116,7 @@ class MutexRoutesTest extends TwoPods {
                     .get(10, TimeUnit.SECONDS);
 
             Tick asked = freezing.now();
-            JsonObject taken = pods.take(port, "frozen", "");
+            JsonObject taken = pods.acquireKey(port, "frozen", "");
             Duration end = leases.held()
                     .iterator()
                     .next()
@@ -129,9 +129,9 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void releaseLetsTheNextWaiterAcquire() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "waited-for", "{\"autoRenew\":true}");
+        JsonObject first = pods.acquireKey(pods.portOfA, "waited-for", "{\"autoRenew\":true}");
         CompletableFuture<HttpResponse<String>> waiter =
-                pods.postLater(pods.portOfB, acquire("waited-for"), "{\"wait\":\"30s\"}");
+                pods.postAsync(pods.portOfB, acquire("waited-for"), "{\"wait\":\"30s\"}");
         // This is longer than a lease, so the key is renewed.
         await().during(ApiFixture.LEASE).until(() -> !waiter.isDone());
         pods.delete(pods.portOfA, lease(first));
@@ -147,7 +147,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void keyThatIsNotRenewedInTimeGoesToTheNextWaiter() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "forgotten", "{\"leaseDuration\":\"1s\"}");
+        JsonObject first = pods.acquireKey(pods.portOfA, "forgotten", "{\"leaseDuration\":\"1s\"}");
         HttpResponse<String> second = acquireInB("forgotten", "{\"wait\":\"20s\"}");
 
         assertThat(second.statusCode()).isEqualTo(201);
@@ -160,7 +160,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void waitForAVanishedHolderEndsWhenTheHolderRenews() throws Exception {
-        pods.take(pods.portOfA, "alive", "{\"autoRenew\":true}");
+        pods.acquireKey(pods.portOfA, "alive", "{\"autoRenew\":true}");
         long asked = System.nanoTime();
 
         assertProblem(acquireInB("alive", "{\"waitFor\":\"vanished\"}"), 409, "held in pod pod-a");
@@ -173,7 +173,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void waitForAnOverdueHolderGetsOnlyAFreeKey() throws Exception {
-        JsonObject held = pods.take(pods.portOfA, "tried", "{\"waitFor\":\"overdue\"}");
+        JsonObject held = pods.acquireKey(pods.portOfA, "tried", "{\"waitFor\":\"overdue\"}");
 
         assertProblem(acquireInB("tried", "{\"waitFor\":\"overdue\"}"), 409, "held in pod pod-a");
 
@@ -184,7 +184,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void renewalKeepsTheKey() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "kept", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "kept", "");
         long renewedUntil = System.nanoTime() + ApiFixture.LEASE.plusSeconds(1).toNanos();
         int renewals = 0;
         while (System.nanoTime() < renewedUntil) {
@@ -200,7 +200,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void renewalCanExtendTheLeaseDuration() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "longer", "{\"leaseDuration\":\"PT0.5S\"}");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "longer", "{\"leaseDuration\":\"PT0.5S\"}");
         JsonObject renewed =
                 new JsonObject(pods.post(pods.portOfA, lease(taken) + "/renew", "{\"leaseDuration\":\"2s\"}")
                         .body());
@@ -216,7 +216,7 @@ class MutexRoutesTest extends TwoPods {
     @Test
     void keyCanBeInspectedWithoutAcquiringIt() throws Exception {
         JsonObject free = key("seen");
-        JsonObject taken = pods.take(pods.portOfA, "seen", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "seen", "");
         JsonObject held = key("seen");
 
         assertThat(free)
@@ -239,7 +239,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void keyReleasedWithKeepForIsRefusedToAll() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "nightly", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "nightly", "");
         assertThat(pods.delete(pods.portOfA, lease(taken) + "?keepFor=3s").statusCode())
                 .isEqualTo(204);
 
@@ -257,7 +257,7 @@ class MutexRoutesTest extends TwoPods {
     /** Otherwise the caller would believe that its work cannot run again soon. */
     @Test
     void callerLearnsThatTooFewNodesConfirmedKeepFor() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "unsaved", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "unsaved", "");
         pods.cluster.server(0).freeze();
         pods.cluster.server(1).freeze();
         try {
@@ -275,11 +275,11 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void acquisitionAndRenewalReportMaxHold() throws Exception {
-        JsonObject unbounded = pods.take(pods.portOfA, "unlimited", "");
+        JsonObject unbounded = pods.acquireKey(pods.portOfA, "unlimited", "");
         assertThat(unbounded.fieldNames()).doesNotContain("maxHoldMs");
         pods.delete(pods.portOfA, lease(unbounded));
 
-        JsonObject taken = pods.take(pods.portOfA, "bounded", "limited", "");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "bounded", "limited", "");
         JsonObject renewed = new JsonObject(
                 pods.post(pods.portOfA, lease(taken) + "/renew", "").body());
         pods.delete(pods.portOfA, lease(taken));
@@ -290,8 +290,8 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void keyIsReleasedAfterMaxHold() throws Exception {
-        JsonObject taken = pods.take(pods.portOfA, "bounded", "hoarded", "{\"autoRenew\":true}");
-        JsonObject next = pods.take(pods.portOfB, "bounded", "hoarded", "{\"wait\":\"30s\"}");
+        JsonObject taken = pods.acquireKey(pods.portOfA, "bounded", "hoarded", "{\"autoRenew\":true}");
+        JsonObject next = pods.acquireKey(pods.portOfB, "bounded", "hoarded", "{\"wait\":\"30s\"}");
         HttpResponse<String> gone = pods.get(pods.portOfA, lease(taken));
         assertThat(new JsonObject(gone.body()).getString("reason")).isEqualTo("max-hold");
         pods.delete(pods.portOfB, lease(next));
@@ -299,7 +299,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void callerThatHangsUpWhileItWaitsAcquiresNothing() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "left", "{\"autoRenew\":true}");
+        JsonObject first = pods.acquireKey(pods.portOfA, "left", "{\"autoRenew\":true}");
         try (Socket caller = new Socket(InetAddress.getLoopbackAddress(), pods.portOfB)) {
             String body = "{\"wait\":\"60s\",\"autoRenew\":true}";
             caller.getOutputStream()
@@ -313,15 +313,15 @@ class MutexRoutesTest extends TwoPods {
         await().untilAsserted(() -> assertThat(pods.waitersInB()).isZero());
         pods.delete(pods.portOfA, lease(first));
         // The wait is shorter than a lease, so the caller that hung up never held the key.
-        JsonObject next = pods.take(pods.portOfA, "left", "{\"wait\":\"1500ms\"}");
+        JsonObject next = pods.acquireKey(pods.portOfA, "left", "{\"wait\":\"1500ms\"}");
         assertThat(next.getLong("fencingToken")).isGreaterThan(first.getLong("fencingToken"));
     }
 
     @Test
     void anyTextCanBeAKey() throws Exception {
-        JsonObject slash = pods.take(pods.portOfA, "a%2Fb", "");
-        JsonObject other = pods.take(pods.portOfA, "a%252Fb", "");
-        JsonObject unicode = pods.take(pods.portOfA, "Rechnung%20%C3%84%20%F0%9F%94%92", "");
+        JsonObject slash = pods.acquireKey(pods.portOfA, "a%2Fb", "");
+        JsonObject other = pods.acquireKey(pods.portOfA, "a%252Fb", "");
+        JsonObject unicode = pods.acquireKey(pods.portOfA, "Rechnung%20%C3%84%20%F0%9F%94%92", "");
 
         assertThat(keyOf(slash)).isEqualTo("a/b");
         assertThat(keyOf(other)).isEqualTo("a%2Fb");
@@ -331,7 +331,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void longKeyIsTheKeyOfItsHash() throws Exception {
-        String hashed = keyOf(pods.take(pods.portOfA, "x".repeat(3000), ""));
+        String hashed = keyOf(pods.acquireKey(pods.portOfA, "x".repeat(3000), ""));
 
         assertThat(hashed).startsWith("sha256:");
         assertProblem(acquireInB(hashed, ""), 409, "pod-a");
@@ -362,7 +362,7 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void leaseDurationMayHaveAFraction() throws Exception {
-        assertThat(pods.take(pods.portOfA, "fraction", "{\"leaseDuration\":\"1.5s\",\"wait\":0}")
+        assertThat(pods.acquireKey(pods.portOfA, "fraction", "{\"leaseDuration\":\"1.5s\",\"wait\":0}")
                         .getLong("validForMs"))
                 .isBetween(1L, 1500L);
         assertThat(pods.held().orElseThrow().terms().leaseDuration()).isEqualTo(Duration.ofMillis(1500));
@@ -374,13 +374,13 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void numberOfKeysIsLimited() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "0", "{\"autoRenew\":true}");
-        for (int i = 1; i < ApiFixture.KEYS; i++) {
-            pods.take(pods.portOfA, Integer.toString(i), "{\"autoRenew\":true}");
+        JsonObject first = pods.acquireKey(pods.portOfA, "0", "{\"autoRenew\":true}");
+        for (int i = 1; i < ApiFixture.MAX_KEYS; i++) {
+            pods.acquireKey(pods.portOfA, Integer.toString(i), "{\"autoRenew\":true}");
         }
-        assertProblem(pods.post(pods.portOfA, acquire("more"), ""), 429, "at most " + ApiFixture.KEYS);
+        assertProblem(pods.post(pods.portOfA, acquire("more"), ""), 429, "at most " + ApiFixture.MAX_KEYS);
         pods.delete(pods.portOfA, lease(first));
-        pods.take(pods.portOfA, "more", "");
+        pods.acquireKey(pods.portOfA, "more", "");
     }
 
     @Test

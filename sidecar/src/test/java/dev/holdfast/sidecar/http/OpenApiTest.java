@@ -81,7 +81,7 @@ class OpenApiTest {
 
     @Test
     void realAnswersMatchTheDescription() throws Exception {
-        pods.leadByA();
+        pods.makePodALeader();
         get(200, "/v1/locks", "/v1/locks", pods.portOfA);
         get(200, LOCK, "/v1/locks/payments", pods.portOfA);
         get(200, LOCK, "/v1/locks/payments", pods.portOfB);
@@ -138,7 +138,7 @@ class OpenApiTest {
         askWhereNoPodHolds();
         loseTheQuorum();
         stopGivingKeys();
-        assertThat(answered).isEqualTo(api.answers());
+        assertThat(answered).isEqualTo(api.documentedResponses());
     }
 
     private void get(int status, String documented, String path, int port) throws Exception {
@@ -195,8 +195,8 @@ class OpenApiTest {
                     holding.next().data().encode());
         }
         await().until(() -> pods.held().isEmpty());
-        for (int i = 0; i < ApiFixture.KEYS; i++) {
-            pods.take(pods.portOfA, "full-" + i, "{\"autoRenew\":true}");
+        for (int i = 0; i < ApiFixture.MAX_KEYS; i++) {
+            pods.acquireKey(pods.portOfA, "full-" + i, "{\"autoRenew\":true}");
         }
         acquire(429, "");
         post(429, DAPR + "lock/{lock}", DAPR + "lock/orders", daprBody("x", "me"));
@@ -245,7 +245,7 @@ class OpenApiTest {
     }
 
     private void leases() throws Exception {
-        String id = pods.take(pods.portOfA, "x", "{}").getString("leaseId");
+        String id = pods.acquireKey(pods.portOfA, "x", "{}").getString("leaseId");
         get(200, LEASE, "/v1/leases/" + id, pods.portOfA);
         post(200, LEASE + "/renew", "/v1/leases/" + id + "/renew", "");
         get(400, LEASE, "/v1/leases/" + id + "?x=1", pods.portOfA);
@@ -266,7 +266,7 @@ class OpenApiTest {
     }
 
     private void releaseByPost() throws Exception {
-        String id = pods.take(pods.portOfA, "x", "{}").getString("leaseId");
+        String id = pods.acquireKey(pods.portOfA, "x", "{}").getString("leaseId");
         release(400, id, "{\"x\":1}");
         release(413, id, "x".repeat(5000));
         release(204, id, "");
@@ -286,7 +286,7 @@ class OpenApiTest {
     }
 
     private void sendForms() throws Exception {
-        String id = pods.take(pods.portOfA, "formed", "{}").getString("leaseId");
+        String id = pods.acquireKey(pods.portOfA, "formed", "{}").getString("leaseId");
         for (String path : List.of(
                 LOCK + "/resign",
                 LOCK + "/acquire",
@@ -344,7 +344,7 @@ class OpenApiTest {
     /** Opens the maximum number of streams, and one more. */
     private void stream() throws Exception {
         List<EventReader> readers = new ArrayList<>();
-        for (int i = 0; i < ApiFixture.WAITING; i++) {
+        for (int i = 0; i < ApiFixture.MAX_WAITING_CALLS; i++) {
             boolean dropIn = i % 2 == 0;
             EventReader reader = pods.events(pods.portOfA, dropIn ? "/sse" : "/v1/locks/payments/events");
             readers.add(reader);
@@ -433,7 +433,7 @@ class OpenApiTest {
         resign(200, pods.portOfB, "payments", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
         get(423, LOCK + "/here", here, pods.portOfB);
         List<EventReader> readers = new ArrayList<>();
-        for (int i = 0; i < ApiFixture.WAITING; i++) {
+        for (int i = 0; i < ApiFixture.MAX_WAITING_CALLS; i++) {
             readers.add(pods.events(pods.portOfB, "/sse"));
         }
         get(429, LOCK + "/here", here, pods.portOfB);
@@ -443,9 +443,9 @@ class OpenApiTest {
     }
 
     private void loseTheQuorum() throws Exception {
-        String id = pods.take(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
+        String id = pods.acquireKey(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         String other =
-                pods.take(pods.portOfA, "y", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
+                pods.acquireKey(pods.portOfA, "y", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         pods.cluster.server(0).kill();
         pods.cluster.server(1).kill();
         HttpResponse<String> renewal = pods.post(pods.portOfA, "/v1/leases/" + id + "/renew", "");

@@ -39,7 +39,7 @@ class ProcessRoutesTest {
 
     @BeforeAll
     void start() throws Exception {
-        pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, LONG);
+        pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, LONG);
     }
 
     @AfterAll

@@ -43,7 +43,7 @@ class ReleasedRequestsTest {
     @BeforeEach
     void start() throws Exception {
         pods = new ApiFixture(10, 10, Duration.ofSeconds(20));
-        pods.leadByA();
+        pods.makePodALeader();
         sharded = new ShardedPod(pods, "pod-c", "jobs", 4, Duration.ofSeconds(20));
     }
 
@@ -63,7 +63,7 @@ class ReleasedRequestsTest {
             replay(call, call);
         }
 
-        lease = pods.take(pods.portOfA, "without-quorum", "").getString("leaseId");
+        lease = pods.acquireKey(pods.portOfA, "without-quorum", "").getString("leaseId");
         pods.cluster.server(0).kill();
         pods.cluster.server(1).kill();
         for (JsonObject call : calls) {
@@ -78,7 +78,7 @@ class ReleasedRequestsTest {
         String path = call.getString("path").replace("LEASE", lease);
         boolean isForShards = path.startsWith(sharded.path);
         if (isForShards && tokenOfShard0 == 0) {
-            tokenOfShard0 = ShardedPod.each(sharded.awaitAll(), "shards", "fencingToken")
+            tokenOfShard0 = ShardedPod.fieldValues(sharded.awaitAllShards(), "shards", "fencingToken")
                     .getFirst();
         }
         String body = call.getValue("body", "").toString().replace("\"TOKEN\"", Long.toString(tokenOfShard0));

@@ -71,8 +71,8 @@ class SeveralHoldersTest {
 
     @Test
     void keyHasTwoHoldersAndRefusesTheThird() throws Exception {
-        JsonObject first = pods.take(pods.portOfA, "shared", "crane", "");
-        JsonObject second = pods.take(pods.portOfB, "shared", "crane", "");
+        JsonObject first = pods.acquireKey(pods.portOfA, "shared", "crane", "");
+        JsonObject second = pods.acquireKey(pods.portOfB, "shared", "crane", "");
 
         assertThat(Set.of(first.getInteger("slot"), second.getInteger("slot"))).containsExactlyInAnyOrder(0, 1);
         assertThat(pods.post(pods.portOfA, "/v1/locks/shared/keys/crane/acquire", "")
@@ -86,26 +86,26 @@ class SeveralHoldersTest {
 
         pods.delete(pods.portOfA, "/v1/leases/" + first.getString("leaseId"));
 
-        assertThat(pods.take(pods.portOfB, "shared", "crane", "").getInteger("slot"))
+        assertThat(pods.acquireKey(pods.portOfB, "shared", "crane", "").getInteger("slot"))
                 .isEqualTo(first.getInteger("slot"));
     }
 
     /** On the nodes, the second slot of the key {@code crane} is {@code crane#1}. */
     @Test
     void keyIsNeverTheSlotOfAnotherKey() throws Exception {
-        pods.take(pods.portOfA, "shared", "crane", "");
-        pods.take(pods.portOfB, "shared", "crane", "");
+        pods.acquireKey(pods.portOfA, "shared", "crane", "");
+        pods.acquireKey(pods.portOfB, "shared", "crane", "");
 
-        pods.take(pods.portOfA, "shared", "crane%231", "");
-        pods.take(pods.portOfB, "shared", "crane%231", "");
+        pods.acquireKey(pods.portOfA, "shared", "crane%231", "");
+        pods.acquireKey(pods.portOfB, "shared", "crane%231", "");
     }
 
     @Test
     void callerThatWaitsDoesNotGetARemovedSlot() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
         Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
-        JsonObject first = pods.take(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
-        JsonObject second = pods.take(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
+        JsonObject first = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
+        JsonObject second = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject above = first.getInteger("slot") == 1 ? first : second;
         var waiting = mutex.acquire(
                 new Key("crane"), new Terms(ApiFixture.LEASE, Duration.ofSeconds(20), true), Caller.PLAIN);
@@ -123,8 +123,8 @@ class SeveralHoldersTest {
     void keyInARemovedSlotIsReleased() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
         Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
-        pods.take(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
-        pods.take(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
+        pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
+        pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         Map<Integer, KeyLease> bySlot = pods.leases.held().stream()
                 .collect(Collectors.toMap(held -> held.slot().orElseThrow(), Function.identity()));
 

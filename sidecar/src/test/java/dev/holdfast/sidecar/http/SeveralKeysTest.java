@@ -100,32 +100,32 @@ class SeveralKeysTest {
 
     @Test
     void refusalNamesTheKeyAndReleasesTheOthers() throws Exception {
-        pods.take(pods.portOfB, "refused-2", "{\"autoRenew\":true}");
+        pods.acquireKey(pods.portOfB, "refused-2", "{\"autoRenew\":true}");
 
         HttpResponse<String> refused =
                 pods.post(pods.portOfA, ACQUIRE, request("50ms", List.of("refused-2", "refused-1")));
 
         assertProblem(refused, 409, "held in pod pod-b");
         assertThat(new JsonObject(refused.body()).getString("key")).isEqualTo("refused-2");
-        pods.take(pods.portOfB, "refused-1", "{\"wait\":\"1s\"}");
+        pods.acquireKey(pods.portOfB, "refused-1", "{\"wait\":\"1s\"}");
     }
 
     @Test
     void hangUpReleasesTheEarlierKeys() throws Exception {
-        pods.take(pods.portOfB, "hung-2", "{\"autoRenew\":true}");
-        var waiting = pods.postLater(pods.portOfA, ACQUIRE, request("1m", List.of("hung-2", "hung-1")));
+        pods.acquireKey(pods.portOfB, "hung-2", "{\"autoRenew\":true}");
+        var waiting = pods.postAsync(pods.portOfA, ACQUIRE, request("1m", List.of("hung-2", "hung-1")));
         while (!isHeld("hung-1")) {
             Thread.sleep(5);
         }
 
         waiting.cancel(true);
 
-        pods.take(pods.portOfB, "hung-1", "{\"wait\":\"1s\"}");
+        pods.acquireKey(pods.portOfB, "hung-1", "{\"wait\":\"1s\"}");
     }
 
     @Test
     void deadlineStartsWhenAllKeysAreHeld() throws Exception {
-        pods.take(pods.portOfB, "late-2", "{\"leaseDuration\":\"1500ms\"}");
+        pods.acquireKey(pods.portOfB, "late-2", "{\"leaseDuration\":\"1500ms\"}");
 
         JsonObject lease = new JsonObject(pods.post(
                         pods.portOfA,
@@ -134,7 +134,7 @@ class SeveralKeysTest {
                 .body());
 
         assertThat(lease.getLong("validForMs")).isPositive();
-        pods.take(pods.portOfB, "late-1", "{\"wait\":\"9s\"}");
+        pods.acquireKey(pods.portOfB, "late-1", "{\"wait\":\"9s\"}");
         assertProblem(pods.get(pods.portOfA, path(lease)), 410, "not renewed by its holder");
     }
 

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
-import static dev.holdfast.sidecar.http.ShardedPod.each;
+import static dev.holdfast.sidecar.http.ShardedPod.fieldValues;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -36,7 +36,7 @@ class ShardRoutesTest {
 
     @BeforeAll
     void start() throws Exception {
-        pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, LEASE);
+        pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, LEASE);
     }
 
     @AfterEach
@@ -63,15 +63,15 @@ class ShardRoutesTest {
     void questionGetsShardsWithTokensPromisesAndSelectors() throws Exception {
         ShardedPod pod = pod("asked", 4);
 
-        JsonObject state = pod.awaitAll();
+        JsonObject state = pod.awaitAllShards();
 
         assertThat(state.getString("state")).isEqualTo("Serving");
         assertThat(state.getBoolean("held")).isFalse();
-        assertThat(each(state, "shards", "shard")).containsExactly(0L, 1L, 2L, 3L);
+        assertThat(fieldValues(state, "shards", "shard")).containsExactly(0L, 1L, 2L, 3L);
         assertThat(state.getJsonArray("leaving")).isEmpty();
         assertThat(state.getLong("validForMs"))
                 .isBetween(1L, 10_000L)
-                .isEqualTo(Collections.min(each(state, "shards", "validForMs")));
+                .isEqualTo(Collections.min(fieldValues(state, "shards", "validForMs")));
         assertThat(state.getJsonArray("shards").getJsonObject(3).getString("shardSelector"))
                 .isEqualTo("shardRange(object.metadata.uid, '0xc000000000000000', '0x10000000000000000')");
     }
@@ -81,7 +81,7 @@ class ShardRoutesTest {
     void firstAnswerComesWhenThePodIsInTheRoster() throws Exception {
         ShardedPod pod = pod("joined", 4);
 
-        pod.ask("");
+        pod.poll("");
 
         assertThat(pod.shards.participation()).isEqualTo(new Participation.Enlisted());
     }
@@ -90,8 +90,8 @@ class ShardRoutesTest {
     void listShowsShardsAndPromisesNone() throws Exception {
         ShardedPod pod = pod("listed", 2);
         pod.shards.asked(true);
-        await().atMost(LEASE).until(() -> ShardedPod.hasAll(pod.listed()));
-        assertThat(each(pod.listed(), "shards", "validForMs")).containsOnly(0L);
+        await().atMost(LEASE).until(() -> ShardedPod.hasAllShards(pod.listEntry()));
+        assertThat(fieldValues(pod.listEntry(), "shards", "validForMs")).containsOnly(0L);
 
         // After a promise, the shards would be leaving for ten seconds.
         assertThat(new JsonObject(pod.resign("{}").body()).getJsonArray("leaving"))
@@ -124,32 +124,32 @@ class ShardRoutesTest {
         assertProblem(pod.resign("{\"fencingToken\":1}"), 400, "shard is missing");
         assertProblem(pod.resign("{\"shard\":4,\"fencingToken\":1}"), 400, "shard is 4; allowed: 0 to 3");
         assertProblem(pod.resign("{\"shard\":-1,\"fencingToken\":1}"), 400, "shard is -1; allowed: 0 to 3");
-        assertThat(pod.listed().getJsonArray("shards")).isEmpty();
+        assertThat(pod.listEntry().getJsonArray("shards")).isEmpty();
 
-        pod("refused", 4).awaitAll();
+        pod("refused", 4).awaitAllShards();
         assertThat(pod.shards.participation()).isEqualTo(new Participation.Absent());
     }
 
     @Test
     void shardsLeaveUntilTheApplicationHasFinishedAndThenGoToTheNextPod() throws Exception {
         ShardedPod first = pod("finished", 4);
-        List<Long> tokens = each(first.awaitAll(), "shards", "fencingToken");
-        assertThat(each(first.ask("?finished=true"), "shards", "fencingToken")).isEqualTo(tokens);
+        List<Long> tokens = fieldValues(first.awaitAllShards(), "shards", "fencingToken");
+        assertThat(fieldValues(first.poll("?finished=true"), "shards", "fencingToken")).isEqualTo(tokens);
 
         HttpResponse<String> resigned = first.resign("{\"standDown\":\"1h\"}");
         assertThat(resigned.statusCode()).isEqualTo(202);
         JsonObject leaving = new JsonObject(resigned.body());
         assertThat(leaving.getJsonArray("shards")).isEmpty();
-        assertThat(each(leaving, "leaving", "fencingToken")).isEqualTo(tokens);
+        assertThat(fieldValues(leaving, "leaving", "fencingToken")).isEqualTo(tokens);
         assertThat(leaving.getLong("validForMs"))
                 .isPositive()
-                .isEqualTo(Collections.min(each(leaving, "leaving", "validForMs")));
-        assertThat(each(first.ask("?finished=false"), "leaving", "fencingToken"))
+                .isEqualTo(Collections.min(fieldValues(leaving, "leaving", "validForMs")));
+        assertThat(fieldValues(first.poll("?finished=false"), "leaving", "fencingToken"))
                 .isEqualTo(tokens);
 
         try (EventReader events = first.events()) {
             for (String query : List.of("?finished=true", "")) {
-                JsonObject finished = first.ask(query);
+                JsonObject finished = first.poll(query);
                 assertThat(finished.getJsonArray("leaving")).isEmpty();
                 assertThat(finished.getLong("validForMs")).isZero();
             }
@@ -157,15 +157,15 @@ class ShardRoutesTest {
                     && event.data().getJsonArray("leaving").isEmpty());
         }
         assertThat(first.shards.elections()).noneMatch(shard -> shard.leadership() instanceof Leadership.Leading);
-        assertThat(each(pod("finished", 4).awaitAll(), "shards", "fencingToken"))
+        assertThat(fieldValues(pod("finished", 4).awaitAllShards(), "shards", "fencingToken"))
                 .zipSatisfy(tokens, (now, before) -> assertThat(now).isGreaterThan(before));
     }
 
     @Test
     void podThatWantsNoMoreKeepsItsShardsAndDoesNotGetAResignedOneBack() throws Exception {
         ShardedPod full = pod("full", 3);
-        long token = each(full.awaitAll(), "shards", "fencingToken").get(1);
-        full.ask("?more=false");
+        long token = fieldValues(full.awaitAllShards(), "shards", "fencingToken").get(1);
+        full.poll("?more=false");
         assertProblem(
                 full.resign("{\"shard\":1,\"fencingToken\":" + (token - 1) + "}"),
                 409,
@@ -175,16 +175,16 @@ class ShardRoutesTest {
                 full.resign("{\"shard\":1,\"fencingToken\":" + token + ",\"standDown\":\"1ms\"}");
 
         assertThat(released.statusCode()).isEqualTo(200);
-        assertThat(each(new JsonObject(released.body()), "shards", "shard")).containsExactly(0L, 2L);
+        assertThat(fieldValues(new JsonObject(released.body()), "shards", "shard")).containsExactly(0L, 2L);
         JsonObject next =
                 pod("full", 3).await("", state -> !state.getJsonArray("shards").isEmpty());
-        assertThat(each(next, "shards", "shard")).containsExactly(1L);
-        assertThat(each(full.ask("?more=false"), "shards", "shard")).containsExactly(0L, 2L);
+        assertThat(fieldValues(next, "shards", "shard")).containsExactly(1L);
+        assertThat(fieldValues(full.poll("?more=false"), "shards", "shard")).containsExactly(0L, 2L);
     }
 
     @Test
     void podWithAnotherNumberOfShardsSaysWhyItHasNone() throws Exception {
-        pod("counted", 2).awaitAll();
+        pod("counted", 2).awaitAllShards();
 
         JsonObject state =
                 pod("counted", 4).await("", now -> now.getString("state").equals("OtherShardCount"));
@@ -198,7 +198,7 @@ class ShardRoutesTest {
         ShardedPod pod = pod("streamed", 64);
         try (EventReader events = pod.events()) {
             assertThat(events.next().name()).isEqualTo("state");
-            EventReader.Event all = events.await(event -> ShardedPod.hasAll(event.data()));
+            EventReader.Event all = events.await(event -> ShardedPod.hasAllShards(event.data()));
             assertThat(all.name()).isEqualTo("shards");
             assertThat(all.data().getLong("validForMs")).isPositive();
             pod.check(all);
@@ -218,12 +218,12 @@ class ShardRoutesTest {
     @Test
     void releaseOfAShardWaitsUntilItsEventIsWritten() throws Exception {
         ShardedPod pod = pod("flushed", 2);
-        long token = each(pod.awaitAll(), "shards", "fencingToken").getFirst();
+        long token = fieldValues(pod.awaitAllShards(), "shards", "fencingToken").getFirst();
         Semaphore blocked = new Semaphore(0);
         try (EventReader events = pod.events()) {
             events.next();
             pod.api.onCall(blocked::acquireUninterruptibly);
-            pods.getLater(pod.port, "/openapi.yaml");
+            pods.getAsync(pod.port, "/openapi.yaml");
             await().atMost(LEASE).until(blocked::hasQueuedThreads);
 
             CompletableFuture<Boolean> released =
@@ -234,14 +234,14 @@ class ShardRoutesTest {
 
             assertThat(wasReleasedEarly).isFalse();
             assertThat(released.get()).isTrue();
-            assertThat(each(events.await("shards").data(), "shards", "shard")).containsExactly(1L);
+            assertThat(fieldValues(events.await("shards").data(), "shards", "shard")).containsExactly(1L);
         }
     }
 
     @Test
     void streamWarnsOfEachShardBeforeItIsLostWithTheQuorum() throws Exception {
         ShardedPod pod = pod("risked", 3, Duration.ofSeconds(4));
-        pod.awaitAll();
+        pod.awaitAllShards();
         try (EventReader events = pod.events()) {
             events.next();
             pods.cluster.server(0).freeze();
@@ -259,7 +259,7 @@ class ShardRoutesTest {
                     .noneMatch(event -> "NoQuorum".equals(event.data().getString("state")))) {
                 events.await("no-quorum");
             }
-            assertThat(pod.ask("").getString("state")).isEqualTo("NoQuorum");
+            assertThat(pod.poll("").getString("state")).isEqualTo("NoQuorum");
         } finally {
             pods.cluster.server(0).thaw();
             pods.cluster.server(1).thaw();
@@ -270,23 +270,23 @@ class ShardRoutesTest {
     void parametersAreAcceptedAsCommonLanguagesWriteThem() throws Exception {
         ShardedPod pod = pod("languages", 2);
         for (String no : List.of("False", "FALSE", "0")) {
-            assertThat(pod.ask("?finished=True&more=" + no).getString("message"))
+            assertThat(pod.poll("?finished=True&more=" + no).getString("message"))
                     .contains("more=false");
         }
-        long token = each(pod.await("?more=1", ShardedPod::hasAll), "shards", "fencingToken")
+        long token = fieldValues(pod.await("?more=1", ShardedPod::hasAllShards), "shards", "fencingToken")
                 .getLast();
 
         HttpResponse<String> resigned =
                 pod.resign("{\"shard\":1.0,\"fencingToken\":\"" + token + "\",\"standDown\":\"0:01:30.500000\"}");
 
-        assertThat(each(new JsonObject(resigned.body()), "shards", "shard")).containsExactly(0L);
+        assertThat(fieldValues(new JsonObject(resigned.body()), "shards", "shard")).containsExactly(0L);
         assertProblem(pod.resign("{\"shard\":0.5,\"fencingToken\":1}"), 400, "give a whole number");
     }
 
     @Test
     void pausedPodSaysSoAndGoesOnWithAnotherNumber() throws Exception {
         ShardedPod pod = pod("resized", 2);
-        pod.awaitAll();
+        pod.awaitAllShards();
 
         pod.shards.suspend(true);
         assertThat(pod.await(
@@ -307,7 +307,7 @@ class ShardRoutesTest {
     @Test
     void applicationThatOnlyPollsWorksOnAMovingShardUntilItsPromiseNearlyEnds() throws Exception {
         ShardedPod pod = pod("moving", 2);
-        pod.awaitAll();
+        pod.awaitAllShards();
 
         pod.shards.suspend(true);
 

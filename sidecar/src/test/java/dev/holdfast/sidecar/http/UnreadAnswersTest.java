@@ -30,7 +30,7 @@ class UnreadAnswersTest extends TwoPods {
     @Override
     @BeforeAll
     void start() throws Exception {
-        pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, LEASE);
+        pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, LEASE);
     }
 
     @AfterEach
@@ -126,7 +126,7 @@ class UnreadAnswersTest extends TwoPods {
     @Test
     void callerThatReadOneOfTwoAnswersKeepsTheKey() throws Exception {
         String twice = "{\"autoRenew\":true,\"requestId\":\"twice\",\"wait\":\"20s\"}";
-        String ofB = pods.take(pods.portOfB, "twice", "").getString("leaseId");
+        String ofB = pods.acquireKey(pods.portOfB, "twice", "").getString("leaseId");
         Socket first = ask("twice", "", twice);
         try (Socket second = ask("twice", "", twice)) {
             Thread.sleep(200);
@@ -154,7 +154,7 @@ class UnreadAnswersTest extends TwoPods {
     @Test
     void requestCanBeRepeatedAfterTheFirstCallerHungUpWhileItWaited() throws Exception {
         String body = "{\"requestId\":\"hung\",\"wait\":\"20s\"}";
-        String ofB = pods.take(pods.portOfB, "hung", "").getString("leaseId");
+        String ofB = pods.acquireKey(pods.portOfB, "hung", "").getString("leaseId");
         Socket first = ask("hung", "", body);
         try (Socket second = ask("hung", "", body)) {
             Thread.sleep(200);
@@ -182,7 +182,7 @@ class UnreadAnswersTest extends TwoPods {
 
     @Test
     void cancellationReleasesTheKeyOfItsRequest() throws Exception {
-        pods.take(pods.portOfA, "cancelled", "{\"requestId\":\"job-1\",\"autoRenew\":true}");
+        pods.acquireKey(pods.portOfA, "cancelled", "{\"requestId\":\"job-1\",\"autoRenew\":true}");
 
         assertThat(cancel("cancelled", "{\"requestId\":\"job-2\"}")).startsWith("HTTP/1.1 204");
         assertThat(pods.held()).isPresent();

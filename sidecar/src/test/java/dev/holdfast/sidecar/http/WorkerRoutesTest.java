@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
-import static dev.holdfast.sidecar.http.ShardedPod.each;
+import static dev.holdfast.sidecar.http.ShardedPod.fieldValues;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -47,7 +47,7 @@ class WorkerRoutesTest {
 
     @BeforeAll
     void start() throws Exception {
-        pods = new ApiFixture(ApiFixture.WAITING, ApiFixture.KEYS, LONG);
+        pods = new ApiFixture(ApiFixture.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, LONG);
     }
 
     @AfterAll
@@ -374,7 +374,7 @@ class WorkerRoutesTest {
     @Test
     void standbyCannotGiveAwayTheShardsOfAnotherWorker() throws Exception {
         try (ShardedPod pod = shardedPod()) {
-            List<Long> tokens = each(worker(pod, "a").pollUntil(ShardedPod::hasAll), "shards", "fencingToken");
+            List<Long> tokens = fieldValues(worker(pod, "a").pollUntil(ShardedPod::hasAllShards), "shards", "fencingToken");
             HttpWorker standby = worker(pod, "b");
 
             JsonObject state =
@@ -386,7 +386,7 @@ class WorkerRoutesTest {
             assertThat(standby.resign("{}").statusCode()).isEqualTo(202);
 
             assertThat(pod.shards.obstacle()).isEmpty();
-            assertThat(each(worker(pod, "a").poll(), "shards", "fencingToken")).isEqualTo(tokens);
+            assertThat(fieldValues(worker(pod, "a").poll(), "shards", "fencingToken")).isEqualTo(tokens);
         }
     }
 
@@ -395,7 +395,7 @@ class WorkerRoutesTest {
         try (ShardedPod pod = shardedPod()) {
             HttpWorker first = worker(pod, "a");
             HttpWorker second = worker(pod, "b");
-            List<Long> tokens = each(first.pollUntil(ShardedPod::hasAll), "shards", "fencingToken");
+            List<Long> tokens = fieldValues(first.pollUntil(ShardedPod::hasAllShards), "shards", "fencingToken");
             second.poll();
 
             first.get("?more=false");
@@ -404,7 +404,7 @@ class WorkerRoutesTest {
             first.resign("{}");
 
             assertThat(pod.shards.obstacle()).isEmpty();
-            assertThat(each(second.pollUntil(ShardedPod::hasAll), "shards", "fencingToken"))
+            assertThat(fieldValues(second.pollUntil(ShardedPod::hasAllShards), "shards", "fencingToken"))
                     .doesNotContainAnyElementsOf(tokens);
             assertThat(new JsonObject(second.resign("{}").body()).getJsonArray("leaving"))
                     .hasSize(2);

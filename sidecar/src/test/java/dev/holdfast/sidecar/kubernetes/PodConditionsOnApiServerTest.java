@@ -270,11 +270,11 @@ class PodConditionsOnApiServerTest {
 
     @Test
     void conditionIsSentOnceTheRoleBindingExists() {
-        pod.forbid();
+        pod.revokePermissions();
         conditions.start();
         await().until(() -> conditions.failures() >= 2);
         List<io.fabric8.kubernetes.api.model.PodCondition> meanwhile = pod.conditions();
-        pod.allow();
+        pod.grantPermissions();
         awaitCondition("False/Campaigning/no pod holds it");
         assertThat(meanwhile).extracting(one -> one.getType()).doesNotContain("holdfast.dev/payments");
     }
@@ -290,7 +290,7 @@ class PodConditionsOnApiServerTest {
 
     @Test
     void apiServerWithAnUntrustedCertificateIsNotUsed() throws Exception {
-        String right = TestApiServer.running().authority();
+        String right = TestApiServer.running().caCertificate();
         pod.writeAuthority(Files.readString(TestCertificates.make().certificate()));
         conditions.start();
         await().until(() -> conditions.failures() >= 2);

@@ -113,7 +113,7 @@ class PodConditionsTest {
 
         flags.add(Flag.WITHOUT_WORKER);
         conditions.onChange("payments");
-        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
 
         assertThat(pod.last().held()).isTrue();
         assertThat(pod.last().reason()).isEqualTo(plain.reason());
@@ -124,7 +124,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         flags.clear();
         conditions.onChange("payments");
-        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);
     }
@@ -206,7 +206,7 @@ class PodConditionsTest {
             become(holds(token));
         }
         assertThat(pod.patches).hasSize(1);
-        time.pass(PodConditions.STARVED_PAUSE);
+        time.advance(PodConditions.STARVED_PAUSE);
 
         assertThat(pod.last()).isEqualTo(holds(10));
     }
@@ -262,12 +262,12 @@ class PodConditionsTest {
     void transitionTimeChangesOnlyWithTheStatus() {
         start();
         pod.answer(PATCHED);
-        time.pass(Duration.ofSeconds(10));
+        time.advance(Duration.ofSeconds(10));
         become(FOLLOWS);
-        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
         String other = pod.onlyPatch().transitionTime();
         pod.answer(PATCHED);
-        time.pass(Duration.ofSeconds(8));
+        time.advance(Duration.ofSeconds(8));
         become(holds(7));
         assertThat(other).isEqualTo("2026-11-23T12:00:00Z");
         assertThat(pod.onlyPatch().transitionTime()).isEqualTo("2026-11-23T12:00:20Z");
@@ -290,7 +290,7 @@ class PodConditionsTest {
         start();
         pod.answer(PATCHED);
         become(FOLLOWS);
-        time.pass(PodConditions.MESSAGE_DELAY.minusMillis(1));
+        time.advance(PodConditions.MESSAGE_DELAY.minusMillis(1));
         assertThat(pod.patches).hasSize(1);
         become(holds(7));
         assertThat(pod.patches).hasSize(2);
@@ -301,7 +301,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         become(NO_HOLDER);
         become(FOLLOWS);
-        time.pass(Duration.ofMinutes(1));
+        time.advance(Duration.ofMinutes(1));
         assertThat(pod.patches).hasSize(3);
     }
 
@@ -311,7 +311,7 @@ class PodConditionsTest {
         become(FOLLOWS);
         pod.answer(PATCHED);
         assertThat(pod.patches).hasSize(1);
-        time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
         assertThat(pod.patches).hasSize(2);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
     }
@@ -331,8 +331,8 @@ class PodConditionsTest {
         int sent = pod.patches.size();
         Duration pause = Duration.ZERO;
         while (pod.patches.size() == sent) {
-            Duration step = time.untilNext();
-            time.pass(step);
+            Duration step = time.untilNextTimer();
+            time.advance(step);
             pause = pause.plus(step);
         }
         return pause;
@@ -355,7 +355,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         become(holds(7));
         pod.answer(UNREACHABLE);
-        assertThat(time.untilNext()).isLessThanOrEqualTo(Duration.ofMillis(250));
+        assertThat(time.untilNextTimer()).isLessThanOrEqualTo(Duration.ofMillis(250));
     }
 
     @Test
@@ -366,7 +366,7 @@ class PodConditionsTest {
         pod.answer(UNREACHABLE);
         // Simulates a frozen process, which has not received the event of the loss yet.
         condition = FOLLOWS;
-        time.pass(Duration.ofMillis(250));
+        time.advance(Duration.ofMillis(250));
         assertThat(pod.last()).isEqualTo(FOLLOWS);
     }
 
@@ -380,7 +380,7 @@ class PodConditionsTest {
         assertThat(pod.patches).hasSize(2);
         assertThat(pod.last()).isEqualTo(holds(7));
         pod.answer(PATCHED);
-        time.pass(PodConditions.REPEAT.minusSeconds(1));
+        time.advance(PodConditions.REPEAT.minusSeconds(1));
         assertThat(pod.patches).hasSize(2);
     }
 
@@ -388,11 +388,11 @@ class PodConditionsTest {
     void heldConditionIsSentRepeatedly() {
         start();
         pod.answer(PATCHED);
-        time.pass(PodConditions.REPEAT.multipliedBy(3));
+        time.advance(PodConditions.REPEAT.multipliedBy(3));
         assertThat(pod.patches).as("a follower repeats nothing").hasSize(1);
         become(holds(7));
         pod.answer(PATCHED);
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         assertThat(pod.patches).hasSize(3);
         assertThat(pod.last()).isEqualTo(holds(7));
     }
@@ -405,21 +405,21 @@ class PodConditionsTest {
         become(holds(7));
         pod.answer(DOWN);
         pod.answer(DOWN);
-        time.pass(PodConditions.REPEAT.minusSeconds(10));
+        time.advance(PodConditions.REPEAT.minusSeconds(10));
         assertThat(running).as("a container may be restarting").isEmpty();
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         pod.answer(DOWN);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false);
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         pod.answer(DOWN);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running)
                 .as("a container may have acquired a key and ended again")
                 .containsExactly(false, false);
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         pod.answer(PATCHED);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false, false, true);
     }
 
@@ -430,14 +430,14 @@ class PodConditionsTest {
         start();
         become(holds(7));
         pod.answer(patched(new Application(false, true, true)));
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false);
         pod.answer(patched(new Application(false, true, true)));
         pod.patches.clear();
-        time.pass(PodConditions.SHORTEST_DELAY);
+        time.advance(PodConditions.SHORTEST_DELAY);
         assertThat(pod.patches).hasSize(1);
         pod.answer(PATCHED);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).endsWith(false, true);
     }
 
@@ -449,9 +449,9 @@ class PodConditionsTest {
         start();
         become(holds(7));
         pod.answer(patched(new Application(false, true, true)));
-        time.pass(PodConditions.SHORTEST_DELAY);
+        time.advance(PodConditions.SHORTEST_DELAY);
         pod.answer(DOWN);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).doesNotContain(true);
     }
 
@@ -464,13 +464,13 @@ class PodConditionsTest {
         become(holds(7));
         pod.answer(patched(new Application(false, true, true)));
         Answer failed = new Answer.Failed(Answer.NONE, "no answer", false);
-        time.pass(PodConditions.REPEAT.plusSeconds(5));
+        time.advance(PodConditions.REPEAT.plusSeconds(5));
         pod.answer(failed);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).as("one failed request is no outage").containsExactly(false);
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         pod.answer(failed);
-        time.pass(Duration.ZERO);
+        time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false, true);
     }
 
@@ -479,10 +479,10 @@ class PodConditionsTest {
         boolean[] holdsKeys = {false};
         conditions.watchApplication(() -> holdsKeys[0], _ -> {});
         conditions.start();
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         assertThat(pod.patches).isEmpty();
         holdsKeys[0] = true;
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         assertThat(pod.onlyPatch().conditions()).isEmpty();
     }
 
@@ -508,7 +508,7 @@ class PodConditionsTest {
         assertThat(seen).containsExactly(VIEW);
         pod.answer(UNREACHABLE);
         assertThat(view).isNotDone();
-        time.pass(Duration.ofMillis(250));
+        time.advance(Duration.ofMillis(250));
         pod.answer(new Answer.PodGone(404, "not found"));
 
         assertThat(view).isCompletedWithValue(PodView.GONE);
@@ -527,11 +527,11 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         assertThat(pod.patches).hasSize(3);
         // The API server may have applied the abandoned request after this one.
-        time.pass(PodConditions.RECHECK);
+        time.advance(PodConditions.RECHECK);
         assertThat(pod.patches).hasSize(4);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
         pod.answer(PATCHED);
-        time.pass(Duration.ofMinutes(1));
+        time.advance(Duration.ofMinutes(1));
         assertThat(pod.patches).hasSize(4);
     }
 
@@ -547,7 +547,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         assertThat(conditions.failures()).isZero();
 
-        time.pass(PodConditions.REPEAT);
+        time.advance(PodConditions.REPEAT);
         assertThat(pod.patches).as("the denied patch is not repeated").hasSize(4);
         assertThat(pod.onlyPatch().annotations()).isEmpty();
         pod.answer(PATCHED);
@@ -566,7 +566,7 @@ class PodConditionsTest {
 
         int leftOut = 0;
         while (time.sinceStart().compareTo(DeniedAnnotations.LEFT_OUT) < 0) {
-            time.pass(PodConditions.REPEAT);
+            time.advance(PodConditions.REPEAT);
             leftOut += pod.onlyPatch().annotations().isEmpty() ? 1 : 0;
             pod.answer(PATCHED);
         }
@@ -597,7 +597,7 @@ class PodConditionsTest {
         become(holds(7));
         pod.answer(NO_ANSWER);
         condition = NO_HOLDER;
-        time.pass(Duration.ofMillis(250));
+        time.advance(Duration.ofMillis(250));
         assertThat(pod.last()).isEqualTo(NO_HOLDER);
     }
 
@@ -606,7 +606,7 @@ class PodConditionsTest {
         start();
         pod.answer(new Answer.PodGone(409, "uid"));
         become(holds(7));
-        time.pass(Duration.ofMinutes(1));
+        time.advance(Duration.ofMinutes(1));
         assertThat(pod.patches).hasSize(1);
         assertThat(conditions.stop()).isDone();
         assertThat(pod.patches).hasSize(1);
@@ -650,17 +650,17 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         for (int count = 1; count <= 64; count++) {
             become(owns(count));
-            time.pass(Duration.ofMillis(5));
+            time.advance(Duration.ofMillis(5));
         }
         assertThat(pod.patches).hasSize(1);
-        time.pass(PodConditions.SHARDS_DELAY.minusMillis(64 * 5L));
+        time.advance(PodConditions.SHARDS_DELAY.minusMillis(64 * 5L));
         assertThat(pod.last().message()).isEqualTo("holds 64 of 64 shards of payments");
         assertThat(pod.onlyPatch().annotations().getMap()).containsOnlyKeys("shards.holdfast.dev/payments");
         assertThat(pod.onlyPatch().annotations().getString("shards.holdfast.dev/payments"))
                 .startsWith("64 0:100:5 1:101:5 ")
                 .endsWith(" 63:163:5");
         pod.answer(PATCHED);
-        time.pass(Duration.ofSeconds(5));
+        time.advance(Duration.ofSeconds(5));
         assertThat(pod.patches).hasSize(2);
     }
 

@@ -41,7 +41,7 @@ class LeaseMetricsTest {
         redlock = cluster.client("pod-a", metrics.observer("default", 3));
         metrics.add("default", redlock);
         metrics.add(LOCK.name());
-        await().until(() -> Scraped.of(metrics.scrape()).value("holdfast_nodes", "state", "Voting") == 3);
+        await().until(() -> MetricsScrape.of(metrics.scrape()).value("holdfast_nodes", "state", "Voting") == 3);
     }
 
     @AfterEach
@@ -50,7 +50,7 @@ class LeaseMetricsTest {
     }
 
     private double value(String name, String... labels) {
-        return Scraped.of(metrics.scrape()).value(name, labels);
+        return MetricsScrape.of(metrics.scrape()).value(name, labels);
     }
 
     private double acquisitions(String outcome) {
@@ -118,7 +118,7 @@ class LeaseMetricsTest {
 
         cluster.server(0).kill();
         cluster.server(2).kill();
-        await().until(() -> Scraped.of(metrics.scrape()).value("holdfast_nodes", "state", "Unreachable") == 2);
+        await().until(() -> MetricsScrape.of(metrics.scrape()).value("holdfast_nodes", "state", "Unreachable") == 2);
         acquireAsync(redlock, Lock.named("orders", LEASE), Duration.ZERO).get(10, TimeUnit.SECONDS);
         await().until(() -> value("holdfast_lock_acquisitions_total", "lock", "orders", "outcome", "no-quorum") == 1);
         assertThat(value("holdfast_node_answers_total", "node", "2", "answer", "unreachable"))

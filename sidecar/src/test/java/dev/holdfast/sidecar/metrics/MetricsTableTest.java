@@ -39,7 +39,7 @@ class MetricsTableTest {
     private static final Set<String> OPEN_LABELS = Set.of("lock", "node_set", "node", "shard");
 
     private static RedisCluster cluster;
-    private static Scraped exported;
+    private static MetricsScrape exported;
 
     @BeforeAll
     static void elect() throws Exception {
@@ -55,16 +55,16 @@ class MetricsTableTest {
             metrics.add(election);
             election.start();
             await().until(() ->
-                    Scraped.of(metrics.scrape()).value("holdfast_lock_renewals_total", "outcome", "renewed") > 0);
+                    MetricsScrape.of(metrics.scrape()).value("holdfast_lock_renewals_total", "outcome", "renewed") > 0);
             metrics.add("orders"); // A Mutex lock.
             metrics.add(shards);
-            exported = Scraped.of(metrics.scrape());
+            exported = MetricsScrape.of(metrics.scrape());
         }
         exported = withSeriesOfASharedLock(exported);
     }
 
     /** The election never starts, because the series that only shared locks have exists from the beginning. */
-    private static Scraped withSeriesOfASharedLock(Scraped own) {
+    private static MetricsScrape withSeriesOfASharedLock(MetricsScrape own) {
         String name = "holdfast_lock_held_elsewhere";
         assertThat(own.samplesOf(name)).isEmpty();
         NodeSet set = new NodeSet("eu", "eu", cluster.set().nodes(), LEASE, false, NodeSet.Security.none())
@@ -73,7 +73,7 @@ class MetricsTableTest {
                 Election election = new Election(redlock, Lock.named("payments", LEASE))) {
             SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
             metrics.add(election);
-            Scraped shared = Scraped.of(metrics.scrape());
+            MetricsScrape shared = MetricsScrape.of(metrics.scrape());
             own.types().putAll(shared.types());
             own.helps().putAll(shared.helps());
             own.samples().addAll(shared.samplesOf(name));
@@ -140,7 +140,7 @@ class MetricsTableTest {
         rows("Label values").forEach(row -> documented.put(row.get(0) + " " + row.get(1), words(row.get(2))));
         Map<String, Set<String>> actual = new TreeMap<>();
         for (String metric : exported.types().keySet()) {
-            for (Scraped.Sample sample : exported.samplesOf(metric)) {
+            for (MetricsScrape.Sample sample : exported.samplesOf(metric)) {
                 sample.labels().forEach((label, value) -> {
                     if (!OPEN_LABELS.contains(label) && !label.equals("le") && !value.isEmpty()) {
                         actual.computeIfAbsent(label + " " + metric, _ -> new TreeSet<>())

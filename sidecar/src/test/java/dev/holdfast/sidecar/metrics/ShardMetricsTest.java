@@ -31,8 +31,8 @@ class ShardMetricsTest {
     }
 
     private List<Double> values(String metric) {
-        return Scraped.of(metrics.scrape()).samplesOf(metric).stream()
-                .map(Scraped.Sample::value)
+        return MetricsScrape.of(metrics.scrape()).samplesOf(metric).stream()
+                .map(MetricsScrape.Sample::value)
                 .toList();
     }
 
@@ -42,7 +42,7 @@ class ShardMetricsTest {
 
     private void awaitValue(double value, String metric, String... labels) {
         await().atMost(SOON)
-                .untilAsserted(() -> assertThat(Scraped.of(metrics.scrape()).value(metric, labels))
+                .untilAsserted(() -> assertThat(MetricsScrape.of(metrics.scrape()).value(metric, labels))
                         .isEqualTo(value));
     }
 

@@ -36,7 +36,7 @@ class SidecarMetricsTest {
     private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
 
     private double value(String name, String... labels) {
-        return Scraped.of(metrics.scrape()).value(name, labels);
+        return MetricsScrape.of(metrics.scrape()).value(name, labels);
     }
 
     private double state(String state) {

@@ -23,19 +23,19 @@ class CandidacyTest {
 
     private void show(Containers containers) {
         pod.containers = containers;
-        pod.show();
+        pod.publishState();
     }
 
     private void callFor(int seconds) {
         for (int i = 0; i < seconds; i++) {
             candidacy.onSignOfLife();
-            time.pass(ofSeconds(1));
+            time.advance(ofSeconds(1));
         }
     }
 
     @Test
     void oneCallProvesThatTheApplicationWorksWithoutTheApiServer() {
-        pod.answers = false;
+        pod.isResponsive = false;
 
         candidacy.onSignOfLife();
 
@@ -46,10 +46,10 @@ class CandidacyTest {
     void applicationThatNeverCallsWorksOnceItRunsSteadilyAndThenTheReadsEnd() {
         show(Containers.WAITING);
         pod.containers = Containers.NEW;
-        time.pass(ofSeconds(10));
+        time.advance(ofSeconds(10));
         assertThat(standings).containsExactly(Standing.STARTING);
         pod.containers = Containers.STEADY;
-        time.pass(ofMinutes(10));
+        time.advance(ofMinutes(10));
 
         assertThat(standings).endsWith(Standing.WORKS);
         assertThat(pod.reads).isEqualTo(3);
@@ -58,9 +58,9 @@ class CandidacyTest {
     @Test
     void followerThatNeverStartsReadsItsPodTwiceAMinute() {
         show(Containers.FAILING);
-        time.pass(ofMinutes(1));
+        time.advance(ofMinutes(1));
         pod.reads = 0;
-        time.pass(ofMinutes(10));
+        time.advance(ofMinutes(10));
 
         assertThat(pod.reads).isBetween(19, 20);
         assertThat(standings).endsWith(Standing.FAILING);
@@ -72,7 +72,7 @@ class CandidacyTest {
         show(Containers.FAILING);
         for (int crash = 0; crash < 5; crash++) {
             candidacy.onSignOfLife();
-            time.pass(ofSeconds(20));
+            time.advance(ofSeconds(20));
             assertThat(standings).endsWith(Standing.STARTING, Standing.FAILING);
         }
 
@@ -82,7 +82,7 @@ class CandidacyTest {
     @Test
     void applicationThatCallsForTenSecondsAfterAFailureWorksWithoutTheApiServer() {
         show(Containers.FAILING);
-        pod.answers = false;
+        pod.isResponsive = false;
 
         callFor(10);
         assertThat(standings).endsWith(Standing.STARTING);
@@ -97,12 +97,12 @@ class CandidacyTest {
         candidacy.onHeld(true);
         show(Containers.FAILING);
         assertThat(offers).isOne();
-        pod.answers = false;
-        time.pass(ofSeconds(5));
+        pod.isResponsive = false;
+        time.advance(ofSeconds(5));
         assertThat(offers).isEqualTo(6);
 
         candidacy.onHeld(false);
-        time.pass(ofMinutes(1));
+        time.advance(ofMinutes(1));
         assertThat(offers).isEqualTo(6);
     }
 
@@ -111,9 +111,9 @@ class CandidacyTest {
         candidacy.onHeld(true);
         show(Containers.WAITING);
 
-        time.pass(ofSeconds(9));
+        time.advance(ofSeconds(9));
         assertThat(offers).isZero();
-        time.pass(ofSeconds(1));
+        time.advance(ofSeconds(1));
 
         assertThat(offers).isPositive();
     }
@@ -122,11 +122,11 @@ class CandidacyTest {
     void holderOfANewWorkloadKeepsItsLocksWhileItsContainersAreNew() {
         candidacy.onHeld(true);
         show(Containers.WAITING);
-        time.pass(ofSeconds(5));
+        time.advance(ofSeconds(5));
         pod.containers = Containers.NEW;
-        time.pass(ofSeconds(10));
+        time.advance(ofSeconds(10));
         pod.containers = Containers.STEADY;
-        time.pass(ofMinutes(1));
+        time.advance(ofMinutes(1));
 
         assertThat(offers).isZero();
     }
@@ -135,10 +135,10 @@ class CandidacyTest {
     void oneCrashOfTheHoldersApplicationMovesNothing() {
         candidacy.onHeld(true);
         show(Containers.STEADY);
-        time.pass(ofMinutes(1));
+        time.advance(ofMinutes(1));
 
         show(Containers.WAITING);
-        time.pass(ofSeconds(3));
+        time.advance(ofSeconds(3));
         show(Containers.NEW);
 
         assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
@@ -150,10 +150,10 @@ class CandidacyTest {
         candidacy.onHeld(true);
         show(Containers.STEADY);
         callFor(60);
-        time.pass(ofSeconds(7));
+        time.advance(ofSeconds(7));
         assertThat(pod.reads).isZero();
 
-        time.pass(ofMinutes(5));
+        time.advance(ofMinutes(5));
 
         assertThat(pod.reads).isOne();
     }

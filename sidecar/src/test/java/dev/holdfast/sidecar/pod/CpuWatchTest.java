@@ -15,7 +15,7 @@ class CpuWatchTest {
 
     private void period(int waitedPercent) {
         waited += CpuWatch.PERIOD.toNanos() * waitedPercent / 100;
-        time.pass(CpuWatch.PERIOD);
+        time.advance(CpuWatch.PERIOD);
     }
 
     @Test
@@ -36,10 +36,10 @@ class CpuWatchTest {
             period(0);
             period(80);
         }
-        time.pass(CpuWatch.RECOVERY.minus(CpuWatch.PERIOD));
+        time.advance(CpuWatch.RECOVERY.minus(CpuWatch.PERIOD));
 
         assertThat(watch.isStarved()).isTrue();
-        time.pass(CpuWatch.PERIOD);
+        time.advance(CpuWatch.PERIOD);
 
         assertThat(changes).containsExactly(true, false);
         assertThat(watch.starvedSeconds()).isEqualTo(10.0 * CpuWatch.PERIOD.toSeconds());

@@ -29,11 +29,11 @@ class PodEndTest {
     @Test
     void gracePeriodCountsFromTheHookAlsoIfTheApiServerAnswersLate() {
         pod.fate = new Fate.Deleted(GRACE, false);
-        pod.answers = false;
+        pod.isResponsive = false;
         end.onHook();
-        time.pass(ofSeconds(7));
+        time.advance(ofSeconds(7));
 
-        pod.show();
+        pod.publishState();
 
         assertThat(kills).containsExactly(ofMillis(30_500));
     }
@@ -42,7 +42,7 @@ class PodEndTest {
     void hookOfTheApplicationMayDelayTheKill() {
         pod.fate = new Fate.Deleted(GRACE, true);
         end.onHook();
-        time.pass(ofSeconds(1));
+        time.advance(ofSeconds(1));
 
         assertThat(kills).containsExactly(ofMillis(31_700));
         assertThat(end.untilKilled(false)).isEqualTo(ofMillis(500));
@@ -54,13 +54,13 @@ class PodEndTest {
     @Test
     void callOfAStrangerChangesNothingAndDoesNotCountLater() {
         end.onHook();
-        time.pass(ofSeconds(100));
+        time.advance(ofSeconds(100));
         pod.fate = new Fate.Deleted(GRACE, false);
-        pod.show();
+        pod.publishState();
         assertThat(kills).isEmpty();
 
         end.onHook();
-        time.pass(FakePod.ANSWER);
+        time.advance(FakePod.RESPONSE_DELAY);
 
         assertThat(kills).containsExactly(ofMillis(130_500));
     }
@@ -69,13 +69,13 @@ class PodEndTest {
     void floodOfCallsCausesFewRequestsAndDoesNotHideTheEnd() {
         for (int i = 0; i < 6000; i++) {
             end.onHook();
-            time.pass(ofMillis(100));
+            time.advance(ofMillis(100));
         }
         assertThat(pod.reads).as("in ten minutes").isLessThan(45);
 
         pod.fate = new Fate.Deleted(GRACE, false);
         end.onHook();
-        time.pass(ofSeconds(17));
+        time.advance(ofSeconds(17));
 
         assertThat(kills).containsExactly(ofMillis(630_500));
     }
@@ -84,14 +84,14 @@ class PodEndTest {
     void evictionWithoutAGracePeriodNamesNoTime() {
         pod.fate = new Fate.Disrupted();
         end.onHook();
-        time.pass(GRACE);
+        time.advance(GRACE);
 
         assertThat(kills).isEmpty();
     }
 
     @Test
     void onlyAnotherImageInAPodThatStaysMeansThatThePodGoesOn() {
-        pod.show();
+        pod.publishState();
         assertThat(isOnlySidecarReplaced()).as("a Job may have finished").isFalse();
         pod.image = "sidecar:2";
         assertThat(isOnlySidecarReplaced()).isTrue();
@@ -101,7 +101,7 @@ class PodEndTest {
 
     private boolean isOnlySidecarReplaced() {
         CompletableFuture<Boolean> answer = end.isOnlySidecarReplaced(false);
-        time.pass(FakePod.ANSWER);
+        time.advance(FakePod.RESPONSE_DELAY);
         assertThat(answer).isDone();
         return answer.join();
     }

@@ -18,7 +18,7 @@ class ReadinessWatchTest {
     private void start(boolean isExposed) {
         new ReadinessWatch(time, pod, now -> hasBeenReady = now, () -> isExposed && !hasBeenReady).start();
         pod.containers = Containers.STEADY;
-        pod.show();
+        pod.publishState();
     }
 
     @ParameterizedTest
@@ -27,7 +27,7 @@ class ReadinessWatchTest {
         pod.isReady = isReady;
         start(isExposed);
 
-        time.pass(Duration.ofDays(1));
+        time.advance(Duration.ofDays(1));
 
         assertThat(pod.reads).isEqualTo(reads);
     }
@@ -35,13 +35,13 @@ class ReadinessWatchTest {
     @Test
     void lateReadinessIsNoticedAndRemembered() {
         start(true);
-        time.pass(Duration.ofSeconds(60));
+        time.advance(Duration.ofSeconds(60));
         assertThat(hasBeenReady).isFalse();
 
         pod.isReady = true;
-        time.pass(Duration.ofSeconds(30));
+        time.advance(Duration.ofSeconds(30));
         pod.isReady = false;
-        pod.show();
+        pod.publishState();
 
         assertThat(hasBeenReady).isTrue();
     }

@@ -79,7 +79,7 @@ class StartPolicyTest {
         StartPolicy.of(start, Map.of()).watch(time, pod, leaders, priorities::add, Optional.empty());
 
         pod.containers = Containers.FAILING;
-        pod.show();
+        pod.publishState();
 
         assertThat(priorities.contains(Standing.FAILING)).isEqualTo(isLowered);
     }

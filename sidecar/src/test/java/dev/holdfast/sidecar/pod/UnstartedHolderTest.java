@@ -42,7 +42,7 @@ class UnstartedHolderTest {
             pod.containers = Containers.FAILING;
             pod.isCreated = false;
             pod.sidecarRestarts = restarts;
-            pod.show();
+            pod.publishState();
         }
 
         @Override
@@ -69,9 +69,9 @@ class UnstartedHolderTest {
 
     private Sidecar askedForRestart() {
         Sidecar first = new Sidecar(0);
-        first.time.pass(ofSeconds(9));
+        first.time.advance(ofSeconds(9));
         assertThat(first.holder.whyRestart()).isEmpty();
-        first.time.pass(ofSeconds(5));
+        first.time.advance(ofSeconds(5));
         assertThat(first.holder.whyRestart()).isPresent();
         assertThat(first.isHeld).as("a container may start at any time").isTrue();
         return first;
@@ -81,11 +81,11 @@ class UnstartedHolderTest {
     void nextProcessHandsOverOnlyAfterTheStatusShowsItsRestart() {
         askedForRestart();
         Sidecar next = new Sidecar(0);
-        next.time.pass(ofMinutes(1));
+        next.time.advance(ofMinutes(1));
         assertThat(next.isHeld).isTrue();
 
         next.pod.sidecarRestarts = 1;
-        next.time.pass(ofSeconds(5));
+        next.time.advance(ofSeconds(5));
         assertThat(next.isHeld).isFalse();
         assertThat(next.holder.whyNotStart()).isPresent();
         next.handOverBegun.complete(null);
@@ -98,11 +98,11 @@ class UnstartedHolderTest {
     void nextProcessGoesOnIfAContainerWasCreatedMeanwhile() {
         askedForRestart();
         Sidecar next = new Sidecar(0);
-        next.time.pass(ofSeconds(1));
+        next.time.advance(ofSeconds(1));
 
         next.pod.sidecarRestarts = 1;
         next.pod.isCreated = true;
-        next.time.pass(ofMinutes(20));
+        next.time.advance(ofMinutes(20));
 
         assertThat(next.isHeld).isTrue();
         assertThat(next.holder.whyNotStart()).isEmpty();
@@ -114,19 +114,19 @@ class UnstartedHolderTest {
         Sidecar first = askedForRestart();
 
         first.pod.isCreated = true;
-        first.time.pass(ofSeconds(5));
+        first.time.advance(ofSeconds(5));
         assertThat(first.holder.whyRestart()).isEmpty();
         assertThat(first.holder.hasAskedForRestart())
                 .as("the signal may be on its way")
                 .isTrue();
-        first.time.pass(ofSeconds(10));
+        first.time.advance(ofSeconds(10));
 
         assertThat(first.holder.hasAskedForRestart()).isFalse();
     }
 
     private Sidecar blockedAndAskedForRestart() {
         Sidecar first = new Sidecar(0, Creation.ALLOWED, false);
-        first.time.pass(ofMinutes(1));
+        first.time.advance(ofMinutes(1));
         assertThat(first.holder.whyRestart()).isPresent();
         assertThat(first.pod.creation).isEqualTo(Creation.BLOCKED);
         return first;
@@ -136,16 +136,16 @@ class UnstartedHolderTest {
     void startStaysBlockedUntilThePodHoldsItsLocksAgain() {
         blockedAndAskedForRestart();
         Sidecar next = new Sidecar(1, Creation.BLOCKED, true);
-        next.time.pass(ofSeconds(1));
+        next.time.advance(ofSeconds(1));
         next.handOverBegun.complete(null);
-        next.pod.show();
-        next.time.pass(ofMinutes(1));
+        next.pod.publishState();
+        next.time.advance(ofMinutes(1));
         assertThat(next.isHeld).isFalse();
         assertThat(next.pod.creation).isEqualTo(Creation.BLOCKED);
 
         next.isHeld = true;
-        next.pod.show();
-        next.time.pass(ofSeconds(1));
+        next.pod.publishState();
+        next.time.advance(ofSeconds(1));
 
         assertThat(next.pod.creation).isEqualTo(Creation.ALLOWED);
     }
@@ -157,7 +157,7 @@ class UnstartedHolderTest {
         blockedAndAskedForRestart();
         Sidecar next = new Sidecar(1, creation, startedBlocked);
 
-        next.time.pass(ofMinutes(1));
+        next.time.advance(ofMinutes(1));
 
         assertThat(next.isHeld).isTrue();
         assertThat(next.holder.whyNotStart()).isEmpty();
@@ -169,7 +169,7 @@ class UnstartedHolderTest {
         Sidecar first = blockedAndAskedForRestart();
 
         first.pod.isCreated = true;
-        first.time.pass(ofSeconds(5));
+        first.time.advance(ofSeconds(5));
 
         assertThat(first.pod.creation).isEqualTo(Creation.ALLOWED);
     }
@@ -178,7 +178,7 @@ class UnstartedHolderTest {
     void holderKeepsItsLocksIfNothingCanStopTheKubelet() {
         Sidecar first = new Sidecar(0, Creation.UNSTOPPABLE, false);
 
-        first.time.pass(ofMinutes(20));
+        first.time.advance(ofMinutes(20));
 
         assertThat(first.holder.whyRestart()).isEmpty();
     }
@@ -188,7 +188,7 @@ class UnstartedHolderTest {
         Sidecar first = new Sidecar(0);
         first.isBetterWaiting = false;
 
-        first.time.pass(ofMinutes(20));
+        first.time.advance(ofMinutes(20));
 
         assertThat(first.holder.whyRestart()).isEmpty();
     }
@@ -198,7 +198,7 @@ class UnstartedHolderTest {
         Sidecar first = new Sidecar(0);
         first.pod.containers = Containers.WAITING;
 
-        first.time.pass(ofMinutes(20));
+        first.time.advance(ofMinutes(20));
 
         assertThat(first.holder.whyRestart()).isEmpty();
     }
@@ -207,9 +207,9 @@ class UnstartedHolderTest {
     void noRestartIsAskedForWhileTheKubeletWouldDelayIt() {
         Sidecar restarted = new Sidecar(1);
 
-        restarted.time.pass(ofMinutes(10));
+        restarted.time.advance(ofMinutes(10));
         assertThat(restarted.holder.whyRestart()).isEmpty();
-        restarted.time.pass(ofMinutes(1));
+        restarted.time.advance(ofMinutes(1));
 
         assertThat(restarted.holder.whyRestart()).isPresent();
     }

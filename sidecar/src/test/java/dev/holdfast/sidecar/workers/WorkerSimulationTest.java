@@ -65,8 +65,8 @@ class WorkerSimulationTest {
         try {
             new WorkerSimulation(kind, seed, fault).run();
             return Optional.empty();
-        } catch (WorkerRule.Broken broken) {
-            return Optional.of(broken.rule);
+        } catch (WorkerRule.RuleViolation ruleViolation) {
+            return Optional.of(ruleViolation.rule);
         }
     }
 }

@@ -29,7 +29,7 @@ class WorkersTest {
     private void pass(Workers workers, long millis) {
         for (long until = lock.millis + millis; lock.millis < until; ) {
             lock.millis++;
-            lock.serve(workers);
+            lock.runDueTasks(workers);
         }
     }
 
@@ -223,7 +223,7 @@ class WorkersTest {
             giveBackAShard(workers);
             while (!lock.roster.isMember()) {
                 lock.millis += 1_000;
-                lock.serve(workers);
+                lock.runDueTasks(workers);
                 lock.roster.onRequest(true);
             }
             minutes.add((lock.millis - began) / 60_000);
@@ -347,7 +347,7 @@ class WorkersTest {
     @CsvSource({"true, OCCASIONAL", "false, NONE"})
     void resumedTermCountsAsNeverAskedForOnlyIfItGaveNoValidity(boolean hasPromised, WorkerReport.Demand expected) {
         ModelLock resumed = new ModelLock(10_000, 0);
-        resumed.acquire(0).promisedUntil = hasPromised ? 1 : 0;
+        resumed.acquire(0).validUntil = hasPromised ? 1 : 0;
         resumed.millis = 60_000;
 
         new Workers(Workers.Kind.LEADER, resumed, WorkerReport.History.NONE).update();

@@ -50,7 +50,7 @@ public final class SidecarProcess implements AutoCloseable {
     private final Path log;
     private final HttpClient client = HttpClient.newHttpClient();
     private volatile Process process;
-    private @Nullable Process starving;
+    private @Nullable Process throttler;
 
     SidecarProcess(String pod, String lock, Duration lease, NodeSet set, List<Endpoint> nodes) throws IOException {
         this(pod, lock, lease, set, nodes, Map.of(), List.of());
@@ -114,7 +114,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Starts a process in place of one that has ended, with the same ports and a new log, as a kubelet does. */
-    public void startAgain() throws IOException {
+    public void restart() throws IOException {
         process = launch();
     }
 
@@ -126,7 +126,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Changes the settings of the Leader lock in one step, like the kubelet. */
-    public void change(UnaryOperator<JsonObject> settings) throws IOException {
+    public void changeSettings(UnaryOperator<JsonObject> settings) throws IOException {
         JsonObject changed = settings.apply(new JsonObject(Files.readString(file)));
         Path next = Files.writeString(file.resolveSibling("next"), changed.encode());
         Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
@@ -153,7 +153,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** The value of {@code HOLDFAST_URL} in a container. */
-    public String base() {
+    public String baseUrl() {
         return "http://127.0.0.1:" + port;
     }
 
@@ -176,7 +176,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Sends a GET request to the API. */
-    public HttpResponse<String> ask(String path) throws IOException, InterruptedException {
+    public HttpResponse<String> apiGet(String path) throws IOException, InterruptedException {
         return client.send(HttpRequest.newBuilder(api(path)).build(), HttpResponse.BodyHandlers.ofString());
     }
 
@@ -199,17 +199,17 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Requests the state now. A frozen sidecar answers when it resumes. */
-    CompletableFuture<JsonObject> stateLater() {
-        return stateLater("");
+    CompletableFuture<JsonObject> stateAsync() {
+        return stateAsync("");
     }
 
-    CompletableFuture<JsonObject> stateLater(String query) {
+    CompletableFuture<JsonObject> stateAsync(String query) {
         return client.sendAsync(get(query, Duration.ofSeconds(60)), HttpResponse.BodyHandlers.ofString())
                 .thenApply(response -> new JsonObject(response.body()));
     }
 
     /** Requests a key. The future completes when the sidecar answers. */
-    CompletableFuture<HttpResponse<String>> acquireLater(String key, String body) {
+    CompletableFuture<HttpResponse<String>> acquireAsync(String key, String body) {
         HttpRequest request = HttpRequest.newBuilder(api("/v1/locks/" + MUTEX + "/keys/" + key + "/acquire"))
                 .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();
@@ -217,12 +217,12 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Requests the state of a lease. A frozen sidecar answers when it resumes. */
-    CompletableFuture<HttpResponse<String>> leaseLater(String leaseId) {
+    CompletableFuture<HttpResponse<String>> leaseAsync(String leaseId) {
         return client.sendAsync(
                 HttpRequest.newBuilder(api("/v1/leases/" + leaseId)).build(), HttpResponse.BodyHandlers.ofString());
     }
 
-    CompletableFuture<HttpResponse<String>> releaseLater(String leaseId) {
+    CompletableFuture<HttpResponse<String>> releaseAsync(String leaseId) {
         return client.sendAsync(
                 HttpRequest.newBuilder(api("/v1/leases/" + leaseId)).DELETE().build(),
                 HttpResponse.BodyHandlers.ofString());
@@ -259,7 +259,7 @@ public final class SidecarProcess implements AutoCloseable {
      * Opens a stream of events that the test does not read. The request has nearly the largest headers that are
      * allowed.
      */
-    Socket unreadEvents() throws IOException {
+    Socket openUnreadEventStream() throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.getOutputStream()
                 .write(("GET /v1/locks/" + lock + "/events HTTP/1.1\r\nHost: localhost\r\nX-Large: " + "x".repeat(3500)
@@ -269,7 +269,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Requests the metrics many times on one connection, and reads no answer. */
-    Socket unreadMetrics() throws IOException {
+    Socket openUnreadMetricsConnection() throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), port + 1);
         socket.getOutputStream()
                 .write("GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n".repeat(500).getBytes(StandardCharsets.US_ASCII));
@@ -286,13 +286,13 @@ public final class SidecarProcess implements AutoCloseable {
         return api("/v1/locks/" + lock).toString();
     }
 
-    boolean holds() throws InterruptedException {
+    boolean isHolder() throws InterruptedException {
         return state().map(state -> state.getBoolean("held")).orElse(false);
     }
 
     /** Waits until the state matches. */
-    JsonObject await(Duration patience, Predicate<JsonObject> wanted) throws Exception {
-        Instant deadline = Instant.now().plus(patience);
+    JsonObject await(Duration timeout, Predicate<JsonObject> wanted) throws Exception {
+        Instant deadline = Instant.now().plus(timeout);
         Optional<JsonObject> last = Optional.empty();
         while (Instant.now().isBefore(deadline)) {
             last = state();
@@ -301,7 +301,7 @@ public final class SidecarProcess implements AutoCloseable {
             }
             Thread.sleep(5);
         }
-        throw new AssertionError(pod + " did not reach the expected state in " + patience + "; last " + last
+        throw new AssertionError(pod + " did not reach the expected state in " + timeout + "; last " + last
                 + "; log:\n" + Files.readString(log));
     }
 
@@ -317,8 +317,8 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** Returns the exit code. */
-    public int awaitExit(Duration patience) throws InterruptedException {
-        if (!process.waitFor(patience)) {
+    public int awaitExit(Duration timeout) throws InterruptedException {
+        if (!process.waitFor(timeout)) {
             throw new AssertionError(pod + " did not end");
         }
         return process.exitValue();
@@ -338,15 +338,15 @@ public final class SidecarProcess implements AutoCloseable {
         String loop =
                 "while kill -STOP $0; do read -rt $1; [ $? -gt 128 ] || break; kill -CONT $0; read -rt 0.01; done;"
                         + " kill -CONT $0";
-        starving = new ProcessBuilder(
+        throttler = new ProcessBuilder(
                         "bash", "-c", loop, Long.toString(process.pid()), Double.toString(pause.toMillis() / 1e3))
                 .start();
     }
 
     public void unthrottle() throws IOException, InterruptedException {
-        if (starving != null) {
-            starving.getOutputStream().close();
-            starving.waitFor();
+        if (throttler != null) {
+            throttler.getOutputStream().close();
+            throttler.waitFor();
         }
     }
 

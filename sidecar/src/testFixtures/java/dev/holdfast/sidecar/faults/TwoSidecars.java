@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 abstract class TwoSidecars {
 
     static final Duration LEASE = Duration.ofSeconds(4);
-    static final Duration PATIENCE = Duration.ofSeconds(40);
+    static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(40);
 
     final List<FaultProxy> proxiesOfA = new ArrayList<>();
     RedisCluster cluster;
@@ -36,10 +36,10 @@ abstract class TwoSidecars {
             throughProxies.add(proxy.endpoint());
         }
         a = new SidecarProcess("pod-a", "payments", LEASE, cluster.set(), throughProxies);
-        a.await(PATIENCE, state -> state.getBoolean("held"));
+        a.await(AWAIT_TIMEOUT, state -> state.getBoolean("held"));
         b = new SidecarProcess(
                 "pod-b", "payments", LEASE, cluster.set(), cluster.set().nodes());
-        b.await(PATIENCE, state -> holderIs(state, "pod-a"));
+        b.await(AWAIT_TIMEOUT, state -> holderIs(state, "pod-a"));
     }
 
     @AfterEach
@@ -55,7 +55,7 @@ abstract class TwoSidecars {
     /** Waits until sidecar b counts a lock or key that it acquired after a release. It does not count expired leases. */
     final void awaitHandoverToB(String lock) {
         String counted = "holdfast_lock_handover_duration_seconds_count{lock=\"" + lock + "\"} 1";
-        await().atMost(PATIENCE).until(() -> b.metrics().contains(counted));
+        await().atMost(AWAIT_TIMEOUT).until(() -> b.metrics().contains(counted));
     }
 
     static boolean holderIs(JsonObject state, String pod) {

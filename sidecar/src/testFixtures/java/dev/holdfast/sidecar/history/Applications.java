@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.history;
 
-import dev.holdfast.sidecar.history.Caller.Answer;
+import dev.holdfast.sidecar.history.Caller.TimedResponse;
 import dev.holdfast.sidecar.history.History.Client;
 import dev.holdfast.sidecar.history.History.Lease;
 import io.vertx.core.json.JsonObject;
@@ -27,7 +27,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class Applications implements AutoCloseable {
 
-    private static final Duration WAIT = Duration.ofSeconds(3);
+    private static final Duration ACQUIRE_TIMEOUT = Duration.ofSeconds(3);
     private static final int WORKERS = 3;
 
     private final History history;
@@ -59,15 +59,15 @@ final class Applications implements AutoCloseable {
 
     void start() {
         for (Pod pod : pods) {
-            for (String lock : List.of("boss", Pod.SHIFT, "crew", Pod.STEADY)) {
+            for (String lock : List.of("boss", Pod.HANDOVER_LOCK, "crew", Pod.LONG_LEASE_LEADER_LOCK)) {
                 repeat(random -> lead(pod, lock, random));
                 repeat(random -> follow(pod, lock, random));
             }
-            for (String lock : List.of("tasks", "rooms", Pod.SLOW)) {
-                repeat(random -> take(pod, lock, "a", random));
-                repeat(random -> hold(pod, lock, "b", random));
+            for (String lock : List.of("tasks", "rooms", Pod.LONG_LEASE_MUTEX_LOCK)) {
+                repeat(random -> acquireAndHold(pod, lock, "a", random));
+                repeat(random -> holdWithStream(pod, lock, "b", random));
             }
-            repeat(random -> take(pod, "tools", "a", random));
+            repeat(random -> acquireAndHold(pod, "tools", "a", random));
             for (int i = 0; i < WORKERS; i++) {
                 repeat(random -> new TeamWorker(history, caller, pod, "w" + number.incrementAndGet())
                         .runUntilCrash(random, lease.multipliedBy(3).dividedBy(2)));
@@ -99,21 +99,21 @@ final class Applications implements AutoCloseable {
         }));
     }
 
-    private static void pause(Random random, long mostMillis) throws InterruptedException {
-        Thread.sleep(1 + random.nextLong(mostMillis));
+    private static void pause(Random random, long maxMillis) throws InterruptedException {
+        Thread.sleep(1 + random.nextLong(maxMillis));
     }
 
     /** Requests the lock's state before each piece of work. */
     private void lead(Pod pod, String lock, Random random) throws IOException, InterruptedException {
-        Answer answer = caller.get(pod, "/v1/locks/" + lock);
-        Lease held = Caller.lease(lock, answer.body());
-        boolean handsOver = answer.body().getBoolean("handingOver", false);
+        TimedResponse timedResponse = caller.get(pod, "/v1/locks/" + lock);
+        Lease held = Caller.lease(lock, timedResponse.body());
+        boolean handsOver = timedResponse.body().getBoolean("handingOver", false);
         if (held.token() == 0) {
             return;
         }
         if (stopped.contains(held) || random.nextInt(handsOver ? 20 : 80) == 0) {
             stop(pod, lock, held);
-        } else if (caller.recordLease(new Client(pod.name, "poller", false), lock, answer)) {
+        } else if (caller.recordLease(new Client(pod.name, "poller", false), lock, timedResponse)) {
             write(pod, held, random);
         }
     }
@@ -138,29 +138,29 @@ final class Applications implements AutoCloseable {
     private void follow(Pod pod, String lock, Random random) throws IOException, InterruptedException {
         try (Follower follower = new Follower(history, caller, pod, lock, "/v1/locks/" + lock + "/events")) {
             while (follower.isOpen()) {
-                follower.ask();
+                follower.requestDeadline();
                 pause(random, 100);
             }
         }
     }
 
     /** Holds a key with a stream for a while. */
-    private void hold(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
+    private void holdWithStream(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
         String path = "/v1/locks/" + lock + "/keys/" + key + "/hold?wait=1s";
         try (Follower follower = new Follower(history, caller, pod, lock + "/" + key, path)) {
             for (int i = random.nextInt(20); i > 0 && follower.isOpen(); i--) {
                 pause(random, 50);
-                follower.ask();
+                follower.requestDeadline();
             }
             follower.stop();
         }
     }
 
     /** Acquires a key, holds it for a while, and releases it or dies. */
-    private void take(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
+    private void acquireAndHold(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
         // If the sidecar renews the key of a dead application, only maxHold frees the key.
         boolean autoRenew = lock.equals("tasks") && random.nextBoolean();
-        Duration length = lock.equals(Pod.SLOW) ? longLease : lease;
+        Duration length = lock.equals(Pod.LONG_LEASE_MUTEX_LOCK) ? longLease : lease;
         JsonObject terms = new JsonObject()
                 .put("autoRenew", autoRenew)
                 .put("requestId", "r" + number.incrementAndGet())
@@ -170,7 +170,7 @@ final class Applications implements AutoCloseable {
         } else {
             terms.put("waitFor", "vanished");
         }
-        Answer taken = acquire(pod, lock, key, terms);
+        TimedResponse taken = acquire(pod, lock, key, terms);
         if (taken.token() == 0) {
             return;
         }
@@ -180,7 +180,7 @@ final class Applications implements AutoCloseable {
         caller.recordLease(client, lock + "/" + key, taken);
         try {
             for (int i = random.nextInt(5); i > 0; i--) {
-                Answer kept = renew(pod, path, autoRenew, length);
+                TimedResponse kept = renew(pod, path, autoRenew, length);
                 if (!caller.recordLease(client, lock + "/" + key, kept)) {
                     break;
                 }
@@ -189,7 +189,7 @@ final class Applications implements AutoCloseable {
             }
         } finally {
             if (!autoRenew && random.nextInt(4) == 0) {
-                history.add(new History.Forgotten(held, history.now()));
+                history.add(new History.Abandoned(held, history.now()));
             } else {
                 release(pod, lock + "/" + key, taken);
             }
@@ -197,7 +197,7 @@ final class Applications implements AutoCloseable {
     }
 
     /** Tries for one lease, because a sidecar that restarts may resume the key. */
-    private Answer renew(Pod pod, String path, boolean autoRenew, Duration length)
+    private TimedResponse renew(Pod pod, String path, boolean autoRenew, Duration length)
             throws IOException, InterruptedException {
         long latest = history.now() + length.toNanos();
         while (true) {
@@ -213,7 +213,7 @@ final class Applications implements AutoCloseable {
     }
 
     /** Stops the work under a lease first, because the sidecar may release the key and die before it answers. */
-    private void release(Pod pod, String lock, Answer taken) throws IOException, InterruptedException {
+    private void release(Pod pod, String lock, TimedResponse taken) throws IOException, InterruptedException {
         history.add(new History.Stopped(Caller.lease(lock, taken.body()), history.now()));
         caller.delete(pod, "/v1/leases/" + taken.body().getString("leaseId"));
     }
@@ -223,13 +223,13 @@ final class Applications implements AutoCloseable {
     }
 
     /** Repeats the request with the same request id if the first answer does not arrive. */
-    private Answer acquire(Pod pod, String lock, String key, JsonObject terms)
+    private TimedResponse acquire(Pod pod, String lock, String key, JsonObject terms)
             throws IOException, InterruptedException {
         String path = acquirePath(lock, key);
         try {
-            return caller.post(pod, path, terms, WAIT);
+            return caller.post(pod, path, terms, ACQUIRE_TIMEOUT);
         } catch (HttpTimeoutException _) {
-            return caller.post(pod, path, terms, WAIT);
+            return caller.post(pod, path, terms, ACQUIRE_TIMEOUT);
         }
     }
 
@@ -241,7 +241,7 @@ final class Applications implements AutoCloseable {
                 ? acquire(other, "rooms", key, new JsonObject()).body().getString("leaseId", "")
                 : "";
         JsonObject terms = new JsonObject().put("autoRenew", true).put("wait", "1s");
-        try (Socket _ = caller.sendOnly(pod, acquirePath("rooms", key), terms)) {
+        try (Socket _ = caller.sendWithoutReading(pod, acquirePath("rooms", key), terms)) {
             if (!before.isEmpty()) {
                 pause(random, 20);
                 caller.delete(other, "/v1/leases/" + before);
@@ -260,7 +260,7 @@ final class Applications implements AutoCloseable {
 
     private boolean isFree(Pod pod, String key) throws InterruptedException {
         try {
-            Answer taken = acquire(pod, "rooms", key, new JsonObject().put("wait", "1s"));
+            TimedResponse taken = acquire(pod, "rooms", key, new JsonObject().put("wait", "1s"));
             caller.recordLease(new Client(pod.name, "finder", false), "rooms/" + key, taken);
             if (taken.token() != 0) {
                 release(pod, "rooms/" + key, taken);
@@ -272,7 +272,7 @@ final class Applications implements AutoCloseable {
     }
 
     /** Returns when the last caller has hung up. A later one could not start the check of its key after {@link #close}. */
-    void calmDown() throws InterruptedException {
+    void stopHangUps() throws InterruptedException {
         mayHangUp.acquire();
     }
 

@@ -44,7 +44,7 @@ final class Caller {
     }
 
     /** @param token under which the worker works; 0 for none */
-    Caller as(String worker, long token) {
+    Caller asWorker(String worker, long token) {
         return new Caller(
                 history,
                 client,
@@ -52,7 +52,7 @@ final class Caller {
     }
 
     /** An answer, with the times of the request and of its arrival. */
-    record Answer(int status, JsonObject body, long asked, long at) {
+    record TimedResponse(int status, JsonObject body, long requestedAt, long receivedAt) {
 
         /** The token of the lease that the answer reports as held; 0 if it reports none. */
         long token() {
@@ -72,23 +72,23 @@ final class Caller {
         return new Lease(slot == null ? lock : lock + '#' + slot, token(state));
     }
 
-    Answer get(Pod pod, String path) throws IOException, InterruptedException {
+    TimedResponse get(Pod pod, String path) throws IOException, InterruptedException {
         return send(pod, "GET", path, new JsonObject(), TIMEOUT);
     }
 
-    Answer delete(Pod pod, String path) throws IOException, InterruptedException {
+    TimedResponse delete(Pod pod, String path) throws IOException, InterruptedException {
         return send(pod, "DELETE", path, new JsonObject(), TIMEOUT);
     }
 
-    Answer post(Pod pod, String path, JsonObject body) throws IOException, InterruptedException {
+    TimedResponse post(Pod pod, String path, JsonObject body) throws IOException, InterruptedException {
         return post(pod, path, body, TIMEOUT);
     }
 
-    Answer post(Pod pod, String path, JsonObject body, Duration timeout) throws IOException, InterruptedException {
+    TimedResponse post(Pod pod, String path, JsonObject body, Duration timeout) throws IOException, InterruptedException {
         return send(pod, "POST", path, body, timeout);
     }
 
-    private Answer send(Pod pod, String method, String path, JsonObject body, Duration timeout)
+    private TimedResponse send(Pod pod, String method, String path, JsonObject body, Duration timeout)
             throws IOException, InterruptedException {
         HttpRequest.Builder request = HttpRequest.newBuilder(pod.uri(path))
                 .method(
@@ -98,14 +98,14 @@ final class Caller {
                                 : HttpRequest.BodyPublishers.noBody())
                 .timeout(timeout);
         headers.forEach(request::header);
-        long asked = history.now();
+        long requestedAt = history.now();
         HttpResponse<String> response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
         JsonObject answer = response.body().isEmpty() ? new JsonObject() : new JsonObject(response.body());
-        return new Answer(response.statusCode(), answer, asked, history.now());
+        return new TimedResponse(response.statusCode(), answer, requestedAt, history.now());
     }
 
     /** Sends a request without reading the answer. */
-    Socket sendOnly(Pod pod, String path, JsonObject body) throws IOException {
+    Socket sendWithoutReading(Pod pod, String path, JsonObject body) throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), pod.uri("").getPort());
         String text = body.encode();
         socket.getOutputStream()
@@ -125,13 +125,13 @@ final class Caller {
      *
      * @return whether there is time left
      */
-    boolean recordLease(Client observer, String lock, Answer answer) {
-        if (answer.token() == 0) {
+    boolean recordLease(Client observer, String lock, TimedResponse timedResponse) {
+        if (timedResponse.token() == 0) {
             return false;
         }
-        long valid = answer.body.getLong("validForMs") + answer.body.getLong("waitedMs", 0L);
-        long until = answer.asked + Duration.ofMillis(valid).toNanos();
-        history.add(new Held(observer, lease(lock, answer.body), answer.asked, answer.at, until));
-        return until > answer.at;
+        long valid = timedResponse.body.getLong("validForMs") + timedResponse.body.getLong("waitedMs", 0L);
+        long until = timedResponse.requestedAt + Duration.ofMillis(valid).toNanos();
+        history.add(new Held(observer, lease(lock, timedResponse.body), timedResponse.requestedAt, timedResponse.receivedAt, until));
+        return until > timedResponse.receivedAt;
     }
 }

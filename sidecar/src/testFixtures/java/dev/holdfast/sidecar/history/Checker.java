@@ -42,28 +42,28 @@ final class Checker {
     }
 
     /** A lock's settings. A {@code maxHold} of zero means none. */
-    record Terms(String mode, Duration lease, Duration lockDelay, Duration maxHold, int holders) {}
+    record LockSettings(String mode, Duration lease, Duration lockDelay, Duration maxHold, int holders) {}
 
-    record Violation(Rule rule, List<?> story) {
+    record Violation(Rule rule, List<?> evidence) {
         @Override
         public String toString() {
-            return story.stream()
+            return evidence.stream()
                     .map(line -> "\n    " + line)
                     .collect(Collectors.joining("", rule + ", " + rule.broken + ":", "\n"));
         }
     }
 
     /** How late an expected event may be, because machines are busy. No safety rule depends on it. */
-    static final Duration PATIENCE = Duration.ofSeconds(5);
+    static final Duration EVENT_DELAY_TOLERANCE = Duration.ofSeconds(5);
 
     /** If this many orderly releases have no quick successor, the cause is not a busy machine. */
-    private static final int ENOUGH = 8;
+    private static final int SLOW_SUCCESSOR_THRESHOLD = 8;
 
     /** One lease, with the first answer that reports it, and the answer that is valid the longest. */
-    private record Tenure(Held first, Held last) {
+    private record ObservedTerm(Held first, Held last) {
 
-        Tenure and(Tenure other) {
-            return new Tenure(
+        ObservedTerm and(ObservedTerm other) {
+            return new ObservedTerm(
                     first.at() <= other.first.at() ? first : other.first,
                     last.until() >= other.last.until() ? last : other.last);
         }
@@ -77,15 +77,15 @@ final class Checker {
         }
     }
 
-    private final Map<String, Terms> terms;
+    private final Map<String, LockSettings> terms;
     private final Map<Class<?>, List<Event>> events;
     private final Map<String, List<Held>> answers;
     private final Map<Lease, Long> stopped;
     private final List<Held> beliefs;
-    private final Map<Lease, Tenure> tenures;
+    private final Map<Lease, ObservedTerm> observedTerms;
     private final List<Violation> violations = new ArrayList<>();
 
-    private Checker(Map<String, Terms> terms, List<Event> events) {
+    private Checker(Map<String, LockSettings> terms, List<Event> events) {
         this.terms = terms;
         this.events = events.stream().collect(Collectors.groupingBy(Event::getClass));
         this.answers = all(Held.class)
@@ -93,23 +93,23 @@ final class Checker {
         this.stopped = all(History.Stopped.class)
                 .collect(Collectors.toMap(History.Stopped::lease, History.Stopped::at, Math::min));
         this.beliefs = beliefs();
-        this.tenures =
-                beliefs.stream().collect(Collectors.toMap(Held::lease, held -> new Tenure(held, held), Tenure::and));
+        this.observedTerms =
+                beliefs.stream().collect(Collectors.toMap(Held::lease, held -> new ObservedTerm(held, held), ObservedTerm::and));
     }
 
     /** Checks all rules. */
-    static List<Violation> check(Map<String, Terms> terms, List<Event> events) {
+    static List<Violation> check(Map<String, LockSettings> terms, List<Event> events) {
         Checker checker = new Checker(terms, events);
-        checker.oneHolds();
-        checker.tokensRise();
-        checker.writesStay();
+        checker.checkMutualExclusion();
+        checker.checkTokensIncrease();
+        checker.checkWritesSurvive();
         checker.delaysAreKept();
         checker.locksAreHeldAgain();
         return checker.violations;
     }
 
     /** Checks only the rules that need some time after the last fault. */
-    static List<Violation> notHeldYet(Map<String, Terms> terms, List<Event> events) {
+    static List<Violation> checkLiveness(Map<String, LockSettings> terms, List<Event> events) {
         Checker checker = new Checker(terms, events);
         checker.locksAreHeldAgain();
         return checker.violations;
@@ -126,10 +126,10 @@ final class Checker {
 
     private boolean isDeclared(String lock) {
         int slot = lock.indexOf('#');
-        return slot < 0 || Integer.parseInt(lock.substring(slot + 1)) < termsOf(lock).holders;
+        return slot < 0 || Integer.parseInt(lock.substring(slot + 1)) < lockSettingsOf(lock).holders;
     }
 
-    private Terms termsOf(String lock) {
+    private LockSettings lockSettingsOf(String lock) {
         return Objects.requireNonNull(terms.get(settings(lock)));
     }
 
@@ -146,19 +146,19 @@ final class Checker {
                     long end = Math.min(
                             stopped.getOrDefault(held.lease(), Long.MAX_VALUE),
                             lost.getOrDefault(Map.entry(held.client(), held.lease()), Long.MAX_VALUE));
-                    return new Held(held.client(), held.lease(), held.asked(), held.at(), Math.min(held.until(), end));
+                    return new Held(held.client(), held.lease(), held.requestedAt(), held.at(), Math.min(held.until(), end));
                 })
                 .filter(held -> held.at() < held.until())
                 .sorted(Comparator.comparingLong(Held::at))
                 .toList();
     }
 
-    private void oneHolds() {
+    private void checkMutualExclusion() {
         Set<List<Object>> known = new HashSet<>();
         Map<String, List<Held>> open = new HashMap<>();
         for (Held next : beliefs) {
             if (!isDeclared(next.lease().lock())) {
-                broken(Rule.ONE_HOLDER, List.of("this slot does not exist", next));
+                recordViolation(Rule.ONE_HOLDER, List.of("this slot does not exist", next));
             }
             List<Held> others = open.computeIfAbsent(next.lease().lock(), _ -> new ArrayList<>());
             others.removeIf(other -> other.until() <= next.at());
@@ -166,7 +166,7 @@ final class Checker {
                 if (other.lease().equals(next.lease())) {
                     if (areTwoWorkers(other.client(), next.client())
                             && known.add(List.of(Rule.ONE_WORKER, next.lease()))) {
-                        broken(Rule.ONE_WORKER, story(other, next));
+                        recordViolation(Rule.ONE_WORKER, collectEvidence(other, next));
                     }
                     continue;
                 }
@@ -175,7 +175,7 @@ final class Checker {
                 Held later = isLater ? next : other;
                 Rule rule = ruleOfOverlap(earlier, later);
                 if (known.add(List.of(rule, earlier.lease(), later.lease()))) {
-                    broken(rule, story(earlier, later));
+                    recordViolation(rule, collectEvidence(earlier, later));
                 }
             }
             others.add(next);
@@ -187,8 +187,8 @@ final class Checker {
     }
 
     private Rule ruleOfOverlap(Held earlier, Held later) {
-        boolean isHandedOver = termsOf(earlier.lease().lock()).maxHold.isPositive()
-                || disturbances(tenure(earlier), later.at())
+        boolean isHandedOver = lockSettingsOf(earlier.lease().lock()).maxHold.isPositive()
+                || disturbances(observedTerm(earlier), later.at())
                         .anyMatch(done -> done.effect() == Effect.HANDOVER || done.effect() == Effect.UNHEALTHY);
         if (isHandedOver) {
             return earlier.client().followsEvents() ? Rule.LOST_IN_TIME : Rule.PROMISE;
@@ -196,13 +196,13 @@ final class Checker {
         return Rule.ONE_HOLDER;
     }
 
-    private Tenure tenure(Held held) {
-        return Objects.requireNonNull(tenures.get(held.lease()));
+    private ObservedTerm observedTerm(Held held) {
+        return Objects.requireNonNull(observedTerms.get(held.lease()));
     }
 
     /** The disturbances of the nodes and of a lease's pod, from one lease duration before the first answer on. */
-    private Stream<Disturbance> disturbances(Tenure tenure, long before) {
-        long acquired = tenure.first.at() - termsOf(tenure.lock()).lease.toNanos();
+    private Stream<Disturbance> disturbances(ObservedTerm tenure, long before) {
+        long acquired = tenure.first.at() - lockSettingsOf(tenure.lock()).lease.toNanos();
         return all(Disturbance.class)
                 .filter(done -> done.at() < before && done.until() >= acquired)
                 .filter(done -> done.pod().isEmpty()
@@ -210,16 +210,16 @@ final class Checker {
                 .filter(done -> done.lock().isEmpty() || done.lock().equals(tenure.lock()));
     }
 
-    private void tokensRise() {
+    private void checkTokensIncrease() {
         List<Held> byQuestion =
-                all(Held.class).sorted(Comparator.comparingLong(Held::asked)).toList();
+                all(Held.class).sorted(Comparator.comparingLong(Held::requestedAt)).toList();
         List<Held> byAnswer =
                 all(Held.class).sorted(Comparator.comparingLong(Held::at)).toList();
         Map<String, Held> largest = new HashMap<>();
         Map<Lease, String> pods = new HashMap<>();
         int answered = 0;
         for (Held held : byQuestion) {
-            for (; byAnswer.get(answered).at() <= held.asked(); answered++) {
+            for (; byAnswer.get(answered).at() <= held.requestedAt(); answered++) {
                 Held known = byAnswer.get(answered);
                 largest.merge(
                         known.lease().lock(),
@@ -229,76 +229,76 @@ final class Checker {
             Held known = largest.get(held.lease().lock());
             String pod = pods.putIfAbsent(held.lease(), held.client().pod());
             if (known != null && known.lease().token() > held.lease().token()) {
-                broken(Rule.RISING_TOKENS, List.of(known, held));
+                recordViolation(Rule.RISING_TOKENS, List.of(known, held));
             } else if (pod != null && !pod.equals(held.client().pod())) {
-                broken(Rule.RISING_TOKENS, List.of("the token belongs to " + pod, held));
+                recordViolation(Rule.RISING_TOKENS, List.of("the token belongs to " + pod, held));
             }
         }
     }
 
-    private void writesStay() {
-        Map<String, Set<String>> kept = all(History.Kept.class)
-                .collect(Collectors.toMap(History.Kept::lock, list -> new HashSet<>(list.entries())));
+    private void checkWritesSurvive() {
+        Map<String, Set<String>> kept = all(History.FinalContent.class)
+                .collect(Collectors.toMap(History.FinalContent::lock, list -> new HashSet<>(list.entries())));
         all(History.Written.class)
                 .filter(write ->
                         !kept.getOrDefault(write.lease().lock(), Set.of()).contains(write.entry()))
-                .forEach(write -> broken(Rule.ACKNOWLEDGED_WRITES, List.of(write)));
+                .forEach(write -> recordViolation(Rule.ACKNOWLEDGED_WRITES, List.of(write)));
     }
 
     private void delaysAreKept() {
         Map<String, List<Long>> gaps = new TreeMap<>();
-        List<Tenure> inOrder = tenures.values().stream()
-                .sorted(Comparator.comparing((Tenure tenure) -> tenure.lock())
+        List<ObservedTerm> inOrder = observedTerms.values().stream()
+                .sorted(Comparator.comparing((ObservedTerm tenure) -> tenure.lock())
                         .thenComparingLong(tenure -> tenure.lease().token()))
                 .toList();
         for (int i = 1; i < inOrder.size(); i++) {
-            Tenure before = inOrder.get(i - 1);
-            Tenure next = inOrder.get(i);
-            long delay = termsOf(before.lock()).lockDelay.toNanos();
+            ObservedTerm before = inOrder.get(i - 1);
+            ObservedTerm next = inOrder.get(i);
+            long delay = lockSettingsOf(before.lock()).lockDelay.toNanos();
             if (delay == 0 || !before.lock().equals(next.lock())) {
                 continue;
             }
             long gap = next.first.at() - before.last.until();
-            End end = end(before);
-            if (end == End.VANISHED && gap < delay) {
-                broken(Rule.DELAY_AFTER_LOSS, story(before.last, next.first));
-            } else if (end == End.RELEASED || end == End.HANDED_OVER) {
-                gaps.computeIfAbsent(settings(before.lock()) + " " + end, _ -> new ArrayList<>())
+            EndKind endKind = end(before);
+            if (endKind == EndKind.VANISHED && gap < delay) {
+                recordViolation(Rule.DELAY_AFTER_LOSS, collectEvidence(before.last, next.first));
+            } else if (endKind == EndKind.RELEASED || endKind == EndKind.HANDED_OVER) {
+                gaps.computeIfAbsent(settings(before.lock()) + " " + endKind, _ -> new ArrayList<>())
                         .add(gap - delay);
             }
         }
         gaps.forEach((kind, late) -> {
-            if (late.size() >= ENOUGH && late.stream().allMatch(gap -> gap >= 0)) {
-                broken(Rule.NO_DELAY_AFTER_RELEASE, List.of(kind + ", each of " + late.size() + " times"));
+            if (late.size() >= SLOW_SUCCESSOR_THRESHOLD && late.stream().allMatch(gap -> gap >= 0)) {
+                recordViolation(Rule.NO_DELAY_AFTER_RELEASE, List.of(kind + ", each of " + late.size() + " times"));
             }
         });
     }
 
-    private enum End {
+    private enum EndKind {
         RELEASED,
         HANDED_OVER,
         VANISHED,
         UNCERTAIN
     }
 
-    private End end(Tenure tenure) {
+    private EndKind end(ObservedTerm tenure) {
         long until = tenure.last.until();
         // An answer promises less than a whole lease, but the client may renew the key until that has passed.
-        long untilOfSidecar = tenure.last.at() + termsOf(tenure.lock()).lease.toNanos();
+        long untilOfSidecar = tenure.last.at() + lockSettingsOf(tenure.lock()).lease.toNanos();
         boolean handsOver = disturbances(tenure, untilOfSidecar).anyMatch(done -> done.effect() == Effect.HANDOVER);
-        boolean vanishes = all(History.Forgotten.class)
+        boolean vanishes = all(History.Abandoned.class)
                         .anyMatch(event -> event.lease().equals(tenure.lease()))
                 || disturbances(tenure, until)
                         .filter(done -> done.at() > tenure.first.at())
                         .anyMatch(done -> done.effect() == Effect.VANISHED || done.effect() == Effect.UNHEALTHY);
         if (stopped.getOrDefault(tenure.lease(), Long.MAX_VALUE) <= until) {
-            return handsOver || vanishes ? End.UNCERTAIN : End.RELEASED;
+            return handsOver || vanishes ? EndKind.UNCERTAIN : EndKind.RELEASED;
         }
-        return handsOver == vanishes ? End.UNCERTAIN : vanishes ? End.VANISHED : End.HANDED_OVER;
+        return handsOver == vanishes ? EndKind.UNCERTAIN : vanishes ? EndKind.VANISHED : EndKind.HANDED_OVER;
     }
 
     private void locksAreHeldAgain() {
-        long calm = all(History.Calm.class).mapToLong(Event::at).findFirst().orElse(Long.MAX_VALUE);
+        long calm = all(History.FaultsEnded.class).mapToLong(Event::at).findFirst().orElse(Long.MAX_VALUE);
         if (calm == Long.MAX_VALUE) {
             return;
         }
@@ -307,28 +307,28 @@ final class Checker {
         answers.keySet().stream()
                 .filter(lock -> !hungUp.containsKey(lock))
                 .filter(lock -> !isHeldSoon(lock, calm, calm))
-                .forEach(lock -> broken(Rule.HELD_AGAIN, List.of(lock)));
+                .forEach(lock -> recordViolation(Rule.HELD_AGAIN, List.of(lock)));
         hungUp.forEach((lock, at) -> {
             if (!isHeldSoon(lock, at, Math.max(at, calm))) {
-                broken(Rule.HELD_WITHOUT_CALLER, List.of("%s, since %.3f s".formatted(lock, at / 1e9)));
+                recordViolation(Rule.HELD_WITHOUT_CALLER, List.of("%s, since %.3f s".formatted(lock, at / 1e9)));
             }
         });
     }
 
     private boolean isHeldSoon(String lock, long after, long soon) {
-        Terms its = termsOf(lock);
-        long latest = soon + its.lease.plus(its.lockDelay).plus(PATIENCE).toNanos();
+        LockSettings its = lockSettingsOf(lock);
+        long latest = soon + its.lease.plus(its.lockDelay).plus(EVENT_DELAY_TOLERANCE).toNanos();
         return answers.getOrDefault(lock, List.of()).stream()
-                .anyMatch(held -> held.asked() >= after && held.at() <= latest);
+                .anyMatch(held -> held.requestedAt() >= after && held.at() <= latest);
     }
 
-    private void broken(Rule rule, List<?> story) {
+    private void recordViolation(Rule rule, List<?> story) {
         violations.add(new Violation(rule, story));
     }
 
     /** Two answers, and the disturbances of the first holder before the second one began. */
-    private List<Event> story(Held earlier, Held later) {
-        return Stream.<Event>concat(Stream.of(earlier, later), disturbances(tenure(earlier), later.at()))
+    private List<Event> collectEvidence(Held earlier, Held later) {
+        return Stream.<Event>concat(Stream.of(earlier, later), disturbances(observedTerm(earlier), later.at()))
                 .toList();
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.history;
 
-import dev.holdfast.sidecar.history.History.Kept;
+import dev.holdfast.sidecar.history.History.FinalContent;
 import dev.holdfast.sidecar.history.History.Lease;
 import dev.holdfast.sidecar.history.History.Written;
 import java.util.ArrayList;
@@ -14,10 +14,10 @@ import java.util.Map;
  */
 final class FencedLists {
 
-    private record Fenced(long token, List<String> entries) {}
+    private record FencedList(long token, List<String> entries) {}
 
     private final History history;
-    private final Map<String, Fenced> lists = new HashMap<>();
+    private final Map<String, FencedList> lists = new HashMap<>();
 
     FencedLists(History history) {
         this.history = history;
@@ -25,24 +25,24 @@ final class FencedLists {
 
     /** Raises the fence before the read, as the guide on fencing tokens requires. */
     synchronized List<String> read(Lease lease) {
-        Fenced now = lists.getOrDefault(lease.lock(), new Fenced(0, List.of()));
-        lists.put(lease.lock(), new Fenced(Math.max(now.token, lease.token()), now.entries));
+        FencedList now = lists.getOrDefault(lease.lock(), new FencedList(0, List.of()));
+        lists.put(lease.lock(), new FencedList(Math.max(now.token, lease.token()), now.entries));
         return now.entries;
     }
 
     /** Refuses a writer whose token is below the fence. */
     synchronized void write(Lease lease, List<String> read, String entry) {
-        Fenced now = lists.getOrDefault(lease.lock(), new Fenced(0, List.of()));
+        FencedList now = lists.getOrDefault(lease.lock(), new FencedList(0, List.of()));
         if (lease.token() >= now.token) {
             List<String> entries = new ArrayList<>(read);
             entries.add(entry);
-            lists.put(lease.lock(), new Fenced(lease.token(), List.copyOf(entries)));
+            lists.put(lease.lock(), new FencedList(lease.token(), List.copyOf(entries)));
             history.add(new Written(lease, entry, history.now()));
         }
     }
 
     /** Records the final content of the lists. */
     synchronized void close() {
-        lists.forEach((lock, list) -> history.add(new Kept(lock, list.entries, history.now())));
+        lists.forEach((lock, list) -> history.add(new FinalContent(lock, list.entries, history.now())));
     }
 }

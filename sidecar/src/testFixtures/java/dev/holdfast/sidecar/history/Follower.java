@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.history;
 
-import dev.holdfast.sidecar.history.Caller.Answer;
+import dev.holdfast.sidecar.history.Caller.TimedResponse;
 import dev.holdfast.sidecar.history.History.Client;
 import dev.holdfast.sidecar.history.History.Lease;
 import dev.holdfast.sidecar.history.History.Lost;
@@ -46,7 +46,7 @@ final class Follower implements AutoCloseable {
                     if (before.token() != 0 && !before.equals(lease())) {
                         history.add(new Lost(client, before, history.now()));
                     }
-                    open = !event.name().equals(EventReader.END);
+                    open = !event.name().equals(EventReader.END_OF_STREAM);
                 }
             }
         } catch (InterruptedException _) {
@@ -64,12 +64,12 @@ final class Follower implements AutoCloseable {
     }
 
     /** Requests the deadline. Ignores the answer if the stream reports another lease. */
-    void ask() throws IOException, InterruptedException {
+    void requestDeadline() throws IOException, InterruptedException {
         if (lease().token() != 0) {
             String leaseId = latest.getString("leaseId");
-            Answer answer = caller.get(pod, leaseId == null ? "/v1/locks/" + lock : "/v1/leases/" + leaseId);
-            if (answer.token() == lease().token()) {
-                caller.recordLease(client, lock, answer);
+            TimedResponse timedResponse = caller.get(pod, leaseId == null ? "/v1/locks/" + lock : "/v1/leases/" + leaseId);
+            if (timedResponse.token() == lease().token()) {
+                caller.recordLease(client, lock, timedResponse);
             }
         }
     }

@@ -46,7 +46,7 @@ final class History {
     }
 
     /** An answer reports a held lease. The client relies on it from its arrival until {@code until}. */
-    record Held(Client client, Lease lease, long asked, long at, long until) implements Event {
+    record Held(Client client, Lease lease, long requestedAt, long at, long until) implements Event {
         @Override
         public String toString() {
             return "from %.3f to %.3f s the %s of %s holds %s with token %d"
@@ -61,7 +61,7 @@ final class History {
     record Stopped(Lease lease, long at) implements Event {}
 
     /** The application has died, so it no longer renews its key. */
-    record Forgotten(Lease lease, long at) implements Event {}
+    record Abandoned(Lease lease, long at) implements Event {}
 
     /** A caller requested a key with autoRenew, and hung up without reading the answer. */
     record HungUp(String lock, long at) implements Event {}
@@ -70,7 +70,7 @@ final class History {
     record Written(Lease lease, String entry, long at) implements Event {}
 
     /** The final content of that list. */
-    record Kept(String lock, List<String> entries, long at) implements Event {}
+    record FinalContent(String lock, List<String> entries, long at) implements Event {}
 
     /** A disturbance of a pod or of a Redis node. An empty lock means all locks. */
     record Disturbance(Effect effect, String what, String pod, String lock, long at, long until) implements Event {
@@ -81,7 +81,7 @@ final class History {
     }
 
     /** The last fault is over. */
-    record Calm(long at) implements Event {}
+    record FaultsEnded(long at) implements Event {}
 
     long now() {
         return System.nanoTime() - start;

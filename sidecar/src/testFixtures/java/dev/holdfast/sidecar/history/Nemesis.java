@@ -30,7 +30,7 @@ final class Nemesis {
     }
 
     /** Long, because the history would not contain a hand-over that ends later. */
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(30);
 
     private interface Action<T> {
         void on(T target) throws IOException, InterruptedException;
@@ -52,7 +52,7 @@ final class Nemesis {
             new Operation<>("request by the operator", Effect.HANDOVER, Nemesis::annotate, _ -> {}),
             new Operation<>(
                     "unhealthy application", Effect.UNHEALTHY, pod -> pod.healthy = false, pod -> pod.healthy = true),
-            new Operation<>("new maxHold", Effect.HANDOVER, pod -> limit(pod, "700ms"), this::unlimit));
+            new Operation<>("new maxHold", Effect.HANDOVER, pod -> setMaxHold(pod, "700ms"), this::clearMaxHold));
 
     private final List<Operation<Pod>> sidecarFaults = List.of(
             new Operation<>(
@@ -96,10 +96,10 @@ final class Nemesis {
         long end = history.now() + atLeast.toNanos();
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             List<Future<?>> running = new ArrayList<>();
-            running.add(threads.submit(() -> doAll(handovers, seed, end, (operation, _, _) -> handOver(operation))));
+            running.add(threads.submit(() -> runAll(handovers, seed, end, (operation, _, _) -> handOver(operation))));
             if (mode != Mode.HANDOVERS) {
-                running.add(threads.submit(() -> doAll(sidecarFaults, seed + 1, end, this::breakSidecar)));
-                running.add(threads.submit(() -> doAll(nodeFaults, seed + 2, end, this::breakNodes)));
+                running.add(threads.submit(() -> runAll(sidecarFaults, seed + 1, end, this::breakSidecar)));
+                running.add(threads.submit(() -> runAll(nodeFaults, seed + 2, end, this::breakNodes)));
             }
             for (Future<?> each : running) {
                 each.get();
@@ -116,7 +116,7 @@ final class Nemesis {
      */
     boolean restartAHolder(Duration longLease) throws IOException, InterruptedException {
         for (int tries = 0; tries < 3; tries++) {
-            Pod pod = await(Pod::leadsSteadily).orElse(pods.getFirst());
+            Pod pod = await(Pod::leadsLongLeaseLock).orElse(pods.getFirst());
             long at = history.now();
             pod.sidecar().kill();
             pod.restart();
@@ -131,12 +131,12 @@ final class Nemesis {
         return false;
     }
 
-    private interface Turn<T> {
+    private interface OperationRunner<T> {
         /** @param which the index of the pod or of the node */
         void take(Operation<T> operation, int which, long millis) throws IOException, InterruptedException;
     }
 
-    private <T> boolean doAll(List<Operation<T>> operations, long seed, long end, Turn<T> turn)
+    private <T> boolean runAll(List<Operation<T>> operations, long seed, long end, OperationRunner<T> operationRunner)
             throws IOException, InterruptedException {
         Random random = new Random(seed);
         List<Operation<T>> shuffled = new ArrayList<>(operations);
@@ -145,7 +145,7 @@ final class Nemesis {
             for (Operation<T> operation : shuffled) {
                 // Either much shorter than a lease or longer.
                 long millis = random.nextBoolean() ? random.nextLong(lease / 2) : lease + random.nextLong(lease / 2);
-                turn.take(operation, random.nextInt(nodes), millis);
+                operationRunner.take(operation, random.nextInt(nodes), millis);
                 // No pod holds a lock without a majority of nodes, so this pause is longer.
                 Thread.sleep(random.nextLong(mode == Mode.MAJORITY ? 6 * lease : lease / 3));
             }
@@ -155,7 +155,7 @@ final class Nemesis {
 
     /** Lasts until the leader's lease has ended. */
     private void handOver(Operation<Pod> operation) throws IOException, InterruptedException {
-        Optional<Pod> leader = await(Pod::leads);
+        Optional<Pod> leader = await(Pod::isLeader);
         if (leader.isPresent()) {
             Pod pod = leader.get();
             long token = pod.token();
@@ -167,7 +167,7 @@ final class Nemesis {
             }
             boolean ended = await(_ -> pod.hasEnded(token)).isPresent();
             operation.end.on(pod);
-            done(ended ? operation.effect : Effect.NONE, operation, pod.name, Pod.SHIFT, at);
+            recordDisturbance(ended ? operation.effect : Effect.NONE, operation, pod.name, Pod.HANDOVER_LOCK, at);
         }
     }
 
@@ -175,13 +175,13 @@ final class Nemesis {
     private void breakSidecar(Operation<Pod> operation, int which, long millis)
             throws IOException, InterruptedException {
         Pod any = pods.get(which % pods.size());
-        Pod pod = millis % 2 == 0 ? await(Pod::leads).orElse(any) : any;
+        Pod pod = millis % 2 == 0 ? await(Pod::isLeader).orElse(any) : any;
         long at = history.now();
         operation.begin.on(pod);
         Thread.sleep(millis);
         operation.end.on(pod);
         boolean tooShort = operation.effect == Effect.VANISHED && millis < lease;
-        done(tooShort ? Effect.NONE : operation.effect, operation, pod.name, "", at);
+        recordDisturbance(tooShort ? Effect.NONE : operation.effect, operation, pod.name, "", at);
     }
 
     /** Waits until all nodes vote. Otherwise more nodes than intended would be without their memory. */
@@ -201,7 +201,7 @@ final class Nemesis {
         for (RedisProcess node : broken) {
             operation.end.on(node);
         }
-        done(operation.effect, operation, "", "", at);
+        recordDisturbance(operation.effect, operation, "", "", at);
     }
 
     /** Waits until every pod sees that all nodes vote. Returns false if that takes too long. */
@@ -213,7 +213,7 @@ final class Nemesis {
         return all;
     }
 
-    private void done(Effect effect, Operation<?> operation, String pod, String lock, long at) {
+    private void recordDisturbance(Effect effect, Operation<?> operation, String pod, String lock, long at) {
         history.add(new Disturbance(effect, operation.what, pod, lock, at, history.now()));
     }
 
@@ -222,7 +222,7 @@ final class Nemesis {
      * wrong.
      */
     private Optional<Pod> await(Condition condition) throws InterruptedException {
-        long latest = history.now() + PATIENCE.toNanos();
+        long latest = history.now() + HANDOVER_TIMEOUT.toNanos();
         while (history.now() < latest) {
             for (Pod pod : pods) {
                 if (condition.isMet(pod)) {
@@ -244,17 +244,17 @@ final class Nemesis {
 
     private static void annotate(Pod pod) throws IOException, InterruptedException {
         String successor = pod.name.equals("pod-0") ? "pod-1" : "pod-0";
-        pod.sidecar().annotate(Pod.SHIFT, pod.token() + " " + successor);
+        pod.sidecar().annotate(Pod.HANDOVER_LOCK, pod.token() + " " + successor);
     }
 
-    private static void limit(Pod pod, String maxHold) throws IOException {
-        pod.sidecar().change(settings -> settings.put("maxHold", maxHold));
+    private static void setMaxHold(Pod pod, String maxHold) throws IOException {
+        pod.sidecar().changeSettings(settings -> settings.put("maxHold", maxHold));
     }
 
     /** The sidecar reads the change up to two seconds later, and may hand over until then. */
-    private void unlimit(Pod pod) throws IOException {
-        limit(pod, "10m");
+    private void clearMaxHold(Pod pod) throws IOException {
+        setMaxHold(pod, "10m");
         long late = history.now() + Duration.ofSeconds(3).toNanos();
-        history.add(new Disturbance(Effect.HANDOVER, "old maxHold", pod.name, Pod.SHIFT, history.now(), late));
+        history.add(new Disturbance(Effect.HANDOVER, "old maxHold", pod.name, Pod.HANDOVER_LOCK, history.now(), late));
     }
 }

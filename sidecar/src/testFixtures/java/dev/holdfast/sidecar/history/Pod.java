@@ -5,7 +5,7 @@ import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.sidecar.faults.SidecarProcess;
-import dev.holdfast.sidecar.history.Checker.Terms;
+import dev.holdfast.sidecar.history.Checker.LockSettings;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -21,15 +21,15 @@ import java.util.Map;
 final class Pod implements AutoCloseable {
 
     /** The Leader lock that is handed over in every way. It has a health check. */
-    static final String SHIFT = "shift";
+    static final String HANDOVER_LOCK = "shift";
 
     /** A Leader lock and a Mutex lock whose leases outlast a restart of the sidecar. They have nodes of their own. */
-    static final String STEADY = "steady";
+    static final String LONG_LEASE_LEADER_LOCK = "steady";
 
-    static final String SLOW = "slow";
+    static final String LONG_LEASE_MUTEX_LOCK = "slow";
 
     /** The Leader lock for which each pod has several workers. */
-    static final String TEAM = "team";
+    static final String MULTI_WORKER_LOCK = "team";
 
     /** The sidecar's links to the nodes, in order. */
     final List<FaultProxy> links = new ArrayList<>();
@@ -40,16 +40,16 @@ final class Pod implements AutoCloseable {
     volatile boolean healthy = true;
 
     private final NodeSet set;
-    private final NodeSet ofLongLeases;
+    private final NodeSet longLeaseNodeSet;
     private final Path directory;
     private final HttpServer application;
     private volatile SidecarProcess sidecar;
 
     /** Writes the configuration and starts the sidecar. */
-    Pod(String name, NodeSet set, NodeSet ofLongLeases, Path directory, Map<String, Terms> locks) throws IOException {
+    Pod(String name, NodeSet set, NodeSet longLeaseNodeSet, Path directory, Map<String, LockSettings> locks) throws IOException {
         this.name = name;
         this.set = set;
-        this.ofLongLeases = ofLongLeases;
+        this.longLeaseNodeSet = longLeaseNodeSet;
         this.directory = directory;
         for (Endpoint node : set.nodes()) {
             links.add(new FaultProxy(node));
@@ -61,24 +61,24 @@ final class Pod implements AutoCloseable {
         });
         application.start();
         Path files = Files.createDirectories(directory.resolve("locks"));
-        for (Map.Entry<String, Terms> lock : locks.entrySet()) {
+        for (Map.Entry<String, LockSettings> lock : locks.entrySet()) {
             JsonObject settings = settings(lock.getKey(), lock.getValue());
             Files.writeString(files.resolve(lock.getKey() + ".json"), settings.encode());
         }
         sidecar = launch();
     }
 
-    private JsonObject settings(String lock, Terms terms) {
-        if (lock.equals(STEADY) || lock.equals(SLOW)) {
-            return SidecarProcess.config(lock, terms.mode(), terms.lease(), ofLongLeases, ofLongLeases.nodes());
+    private JsonObject settings(String lock, LockSettings lockSettings) {
+        if (lock.equals(LONG_LEASE_LEADER_LOCK) || lock.equals(LONG_LEASE_MUTEX_LOCK)) {
+            return SidecarProcess.config(lock, lockSettings.mode(), lockSettings.lease(), longLeaseNodeSet, longLeaseNodeSet.nodes());
         }
-        JsonObject settings = SidecarProcess.config(lock, terms.mode(), terms.lease(), set, throughLinks())
-                .put("lockDelay", terms.lockDelay().toMillis() + "ms")
-                .put("holders", terms.holders());
-        if (terms.maxHold().isPositive()) {
-            settings.put("maxHold", terms.maxHold().toMillis() + "ms");
+        JsonObject settings = SidecarProcess.config(lock, lockSettings.mode(), lockSettings.lease(), set, throughLinks())
+                .put("lockDelay", lockSettings.lockDelay().toMillis() + "ms")
+                .put("holders", lockSettings.holders());
+        if (lockSettings.maxHold().isPositive()) {
+            settings.put("maxHold", lockSettings.maxHold().toMillis() + "ms");
         }
-        if (lock.equals(SHIFT)) {
+        if (lock.equals(HANDOVER_LOCK)) {
             settings.put(
                     "appHealth",
                     new JsonObject()
@@ -97,7 +97,7 @@ final class Pod implements AutoCloseable {
     private SidecarProcess launch() throws IOException {
         return new SidecarProcess(
                 name,
-                SHIFT,
+                HANDOVER_LOCK,
                 set.maxLease(),
                 set,
                 throughLinks(),
@@ -130,13 +130,13 @@ final class Pod implements AutoCloseable {
         return sidecar.state().filter(state -> Caller.token(state) != token).isPresent();
     }
 
-    boolean leads() throws InterruptedException {
+    boolean isLeader() throws InterruptedException {
         return token() != 0;
     }
 
-    boolean leadsSteadily() throws InterruptedException {
+    boolean leadsLongLeaseLock() throws InterruptedException {
         try {
-            return sidecar.ask("/v1/locks/" + STEADY + "/held").statusCode() == 200;
+            return sidecar.apiGet("/v1/locks/" + LONG_LEASE_LEADER_LOCK + "/held").statusCode() == 200;
         } catch (IOException _) {
             return false;
         }
@@ -154,7 +154,7 @@ final class Pod implements AutoCloseable {
     }
 
     URI uri(String path) {
-        return URI.create(sidecar.base() + path);
+        return URI.create(sidecar.baseUrl() + path);
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.history;
 
 import dev.holdfast.sidecar.faults.SidecarProcess;
-import dev.holdfast.sidecar.history.Caller.Answer;
+import dev.holdfast.sidecar.history.Caller.TimedResponse;
 import dev.holdfast.sidecar.history.History.Client;
 import dev.holdfast.sidecar.history.History.Lease;
 import dev.holdfast.sidecar.http.DedicatedConnection;
@@ -12,11 +12,11 @@ import java.time.Duration;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
-/** One of a pod's workers for the lock {@link Pod#TEAM}, from its start until it crashes. It also freezes and resigns. */
+/** One of a pod's workers for the lock {@link Pod#MULTI_WORKER_LOCK}, from its start until it crashes. It also freezes and resigns. */
 final class TeamWorker {
 
-    private static final String PATH = "/v1/locks/" + Pod.TEAM;
-    private static final Lease NONE = new Lease(Pod.TEAM, 0);
+    private static final String PATH = "/v1/locks/" + Pod.MULTI_WORKER_LOCK;
+    private static final Lease NONE = new Lease(Pod.MULTI_WORKER_LOCK, 0);
 
     private final History history;
     private final Caller caller;
@@ -41,15 +41,15 @@ final class TeamWorker {
         try {
             for (boolean crashes = false; !crashes; ) {
                 try {
-                    Answer answer = poll();
-                    int fate = answer.token() == 0 ? -1 : random.nextInt(8);
+                    TimedResponse timedResponse = poll();
+                    int fate = timedResponse.token() == 0 ? -1 : random.nextInt(8);
                     crashes = fate == 0 || fate == 1;
                     if (fate == 2) {
                         Thread.sleep(freeze);
-                    } else if (answer.token() != 0 && (fate == 3 || held.equals(stopped))) {
+                    } else if (timedResponse.token() != 0 && (fate == 3 || held.equals(stopped))) {
                         resign();
                     } else if (!crashes) {
-                        awaitEvent(answer.body().getLong("pollAfterMs", 50L));
+                        awaitEvent(timedResponse.body().getLong("pollAfterMs", 50L));
                     }
                 } catch (IOException _) {
                     Thread.sleep(50); // Its sidecar does not respond.
@@ -61,24 +61,24 @@ final class TeamWorker {
         }
     }
 
-    private Answer poll() throws IOException, InterruptedException {
+    private TimedResponse poll() throws IOException, InterruptedException {
         SidecarProcess sidecar = pod.sidecar();
         if (sidecar != connectedTo) {
             disconnect();
-            connection = new DedicatedConnection(URI.create(sidecar.base() + PATH + "/events"), id);
+            connection = new DedicatedConnection(URI.create(sidecar.baseUrl() + PATH + "/events"), id);
             connectedTo = sidecar;
         }
-        Answer answer = caller.as(id, held.token()).get(pod, PATH);
-        caller.recordLease(client, Pod.TEAM, answer);
-        held = new Lease(Pod.TEAM, answer.token());
-        return answer;
+        TimedResponse timedResponse = caller.asWorker(id, held.token()).get(pod, PATH);
+        caller.recordLease(client, Pod.MULTI_WORKER_LOCK, timedResponse);
+        held = new Lease(Pod.MULTI_WORKER_LOCK, timedResponse.token());
+        return timedResponse;
     }
 
     /** It does this again if the request fails, and the next response still has the term. */
     private void resign() throws IOException, InterruptedException {
         stopped = held;
         history.add(new History.Stopped(held, history.now()));
-        caller.as(id, 0).post(pod, PATH + "/resign", new JsonObject().put("fencingToken", held.token()));
+        caller.asWorker(id, 0).post(pod, PATH + "/resign", new JsonObject().put("fencingToken", held.token()));
     }
 
     private void awaitEvent(long millis) throws IOException, InterruptedException {

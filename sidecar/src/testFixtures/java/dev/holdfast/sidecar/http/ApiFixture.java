@@ -39,10 +39,10 @@ final class ApiFixture {
     static final Duration MAX_HOLD = Duration.ofSeconds(3);
 
     /** How many calls may wait or stream in a pod. So few that tests can reach the limit. */
-    static final int WAITING = 4;
+    static final int MAX_WAITING_CALLS = 4;
 
-    /** How many keys a pod may hold. Fewer than {@link #WAITING}, so that tests can reach this limit as well. */
-    static final int KEYS = 3;
+    /** How many keys a pod may hold. Fewer than {@link #MAX_WAITING_CALLS}, so that tests can reach this limit as well. */
+    static final int MAX_KEYS = 3;
 
     final HttpClient client = HttpClient.newHttpClient();
     final Vertx vertx = Vertx.vertx();
@@ -62,7 +62,7 @@ final class ApiFixture {
     private final Leases leasesOfB;
 
     ApiFixture() throws Exception {
-        this(WAITING, KEYS, LEASE);
+        this(MAX_WAITING_CALLS, MAX_KEYS, LEASE);
     }
 
     /**
@@ -117,7 +117,7 @@ final class ApiFixture {
     }
 
     /** Makes pod-a the holder, and pod-b a follower that knows it. */
-    void leadByA() throws Exception {
+    void makePodALeader() throws Exception {
         if (!held(portOfA)) {
             resign(portOfB, "20s");
             awaitHeld(portOfA);
@@ -147,12 +147,12 @@ final class ApiFixture {
         return client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofString());
     }
 
-    CompletableFuture<HttpResponse<String>> getLater(int port, String path) {
+    CompletableFuture<HttpResponse<String>> getAsync(int port, String path) {
         return client.sendAsync(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofString());
     }
 
     HttpResponse<String> post(int port, String path, String body) throws Exception {
-        return client.send(posting(port, path, body), BodyHandlers.ofString());
+        return client.send(postRequest(port, path, body), BodyHandlers.ofString());
     }
 
     /** Sends a body with this content type. */
@@ -164,11 +164,11 @@ final class ApiFixture {
         return client.send(request, BodyHandlers.ofString());
     }
 
-    CompletableFuture<HttpResponse<String>> postLater(int port, String path, String body) {
-        return client.sendAsync(posting(port, path, body), BodyHandlers.ofString());
+    CompletableFuture<HttpResponse<String>> postAsync(int port, String path, String body) {
+        return client.sendAsync(postRequest(port, path, body), BodyHandlers.ofString());
     }
 
-    private static HttpRequest posting(int port, String path, String body) {
+    private static HttpRequest postRequest(int port, String path, String body) {
         return HttpRequest.newBuilder(uri(port, path))
                 .POST(BodyPublishers.ofString(body))
                 .build();
@@ -179,11 +179,11 @@ final class ApiFixture {
     }
 
     /** Acquires a key, which must be free. */
-    JsonObject take(int port, String key, String body) throws Exception {
-        return take(port, "orders", key, body);
+    JsonObject acquireKey(int port, String key, String body) throws Exception {
+        return acquireKey(port, "orders", key, body);
     }
 
-    JsonObject take(int port, String lock, String key, String body) throws Exception {
+    JsonObject acquireKey(int port, String lock, String key, String body) throws Exception {
         HttpResponse<String> taken = post(port, "/v1/locks/" + lock + "/keys/" + key + "/acquire", body);
         assertThat(taken.statusCode()).as(taken.body()).isEqualTo(201);
         return new JsonObject(taken.body());

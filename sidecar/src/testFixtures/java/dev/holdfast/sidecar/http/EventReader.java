@@ -22,10 +22,10 @@ import java.util.function.Predicate;
 /** Reads a stream of server-sent events on its own thread, as the specification of EventSource requires. */
 public final class EventReader implements AutoCloseable {
 
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
 
     /** The name of the last event, which is the end of the stream. */
-    public static final String END = "end of stream";
+    public static final String END_OF_STREAM = "end of stream";
 
     /** An event; its name is empty if it has none. A comment has the name ":" and no data. */
     public record Event(String name, JsonObject data) {
@@ -65,7 +65,7 @@ public final class EventReader implements AutoCloseable {
         } catch (IOException _) {
             // One side has closed the stream.
         } finally {
-            events.add(new Event(END, new JsonObject()));
+            events.add(new Event(END_OF_STREAM, new JsonObject()));
             ended.complete(null);
         }
     }
@@ -76,9 +76,9 @@ public final class EventReader implements AutoCloseable {
 
     /** The next event or comment. */
     public Event next() throws InterruptedException {
-        Event event = events.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        Event event = events.poll(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         if (event == null) {
-            throw new AssertionError("no event in " + PATIENCE + "; seen: " + seen);
+            throw new AssertionError("no event in " + AWAIT_TIMEOUT + "; seen: " + seen);
         }
         seen.add(event);
         return event;
@@ -99,7 +99,7 @@ public final class EventReader implements AutoCloseable {
 
     /** Waits until the server has ended the stream. */
     public void awaitEnd() throws Exception {
-        ended.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        ended.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
     public List<Event> seen() {

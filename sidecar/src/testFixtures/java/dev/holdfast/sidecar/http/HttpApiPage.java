@@ -17,10 +17,10 @@ final class HttpApiPage {
 
     private static final String HEADER = "<!-- Made from openapi.yaml; see HttpApiPageTest. -->\n";
     private static final Set<String> METHODS = Set.of("get", "post", "delete");
-    private static final int WIDTH = 132;
+    private static final int LINE_WIDTH = 132;
 
     /** The page lists them once, not for each call. */
-    private static final Set<String> COMMON_REFUSALS =
+    private static final Set<String> COMMON_ERRORS =
             Set.of("400 Mistake", "403 ForeignHost", "413 TooLarge", "415 NotJson");
 
     private final JsonObject document;
@@ -39,7 +39,7 @@ final class HttpApiPage {
     private void write() {
         JsonObject info = document.getJsonObject("info");
         line("# HTTP API of the sidecar");
-        asWritten(info);
+        writeVerbatim(info);
         paragraph("Bodies are JSON. Errors are problem documents (RFC 9457), whose `detail` says what to do."
                 + " `GET /openapi.yaml` returns this page as OpenAPI 3.1.");
         sharedParameters("In the paths:", "path", "`{%s}`");
@@ -47,11 +47,11 @@ final class HttpApiPage {
         for (JsonObject tag : objects(document.getJsonArray("tags"))) {
             String name = tag.getString("name");
             line("## " + name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1));
-            asWritten(tag);
+            writeVerbatim(tag);
             writeCalls(name);
         }
-        refusals();
-        schemas();
+        writeErrors();
+        writeSchemas();
     }
 
     /** Lists them once, because they mean the same in all paths. */
@@ -94,7 +94,7 @@ final class HttpApiPage {
     private void writeCall(String path, String method, JsonObject call, List<JsonObject> parameters) {
         line("### `" + method.toUpperCase(Locale.ROOT) + " " + path + "`");
         paragraph(call.getString("summary") + ".");
-        asWritten(call);
+        writeVerbatim(call);
         line("    " + CurlLine.of(server(), path, method, call, parameters));
         List<String> given = new ArrayList<>();
         for (JsonObject parameter : parameters) {
@@ -113,10 +113,10 @@ final class HttpApiPage {
             given.add(item("`" + field + "`", "body, " + type(schema), text(schema)));
         }
         list("Parameters:", given);
-        answers(call.getJsonObject("responses"));
+        writeResponses(call.getJsonObject("responses"));
     }
 
-    private void answers(JsonObject responses) {
+    private void writeResponses(JsonObject responses) {
         List<String> own = new ArrayList<>();
         List<String> shared = new ArrayList<>();
         for (String status : responses.fieldNames()) {
@@ -129,13 +129,13 @@ final class HttpApiPage {
             }
         }
         list("Responses:", own);
-        shared.removeAll(COMMON_REFUSALS);
+        shared.removeAll(COMMON_ERRORS);
         if (!shared.isEmpty()) {
             paragraph("Or a [refusal](#refusals): " + String.join(", ", shared) + ".");
         }
     }
 
-    private void refusals() {
+    private void writeErrors() {
         line("## Refusals");
         paragraph("Any call may also return 400 Mistake or 403 ForeignHost,"
                 + " and a call with a body 413 TooLarge or 415 NotJson.");
@@ -150,7 +150,7 @@ final class HttpApiPage {
         list("", refusals);
     }
 
-    private void schemas() {
+    private void writeSchemas() {
         line("## Bodies");
         JsonObject schemas = document.getJsonObject("components").getJsonObject("schemas");
         List<String> ofProblem = fields(schemas.getJsonObject("Problem"));
@@ -266,7 +266,7 @@ final class HttpApiPage {
         StringBuilder folded = new StringBuilder();
         int column = 0;
         for (String word : text.strip().split("\\s+")) {
-            boolean fits = column + word.length() < WIDTH;
+            boolean fits = column + word.length() < LINE_WIDTH;
             folded.append(column == 0 ? "" : fits ? " " : "\n").append(word);
             column = fits ? column + word.length() + 1 : word.length() + 1;
         }
@@ -276,7 +276,7 @@ final class HttpApiPage {
     }
 
     /** Keeps the lines of a description, because it may have paragraphs and lists. */
-    private void asWritten(JsonObject described) {
+    private void writeVerbatim(JsonObject described) {
         String text = described.getString("description", "").strip();
         if (!text.isEmpty()) {
             line(text);

@@ -25,7 +25,7 @@ final class OpenApi {
     private static final List<String> METHODS = List.of("get", "post", "put", "delete", "patch");
 
     /** Other keywords fail the test, because this class would not compare them with the answers. */
-    private static final Set<String> KNOWN = Set.of(
+    private static final Set<String> SUPPORTED_KEYWORDS = Set.of(
             "$ref",
             "additionalProperties",
             "anyOf",
@@ -67,7 +67,7 @@ final class OpenApi {
     }
 
     /** Each call with each of its status codes. */
-    Set<String> answers() {
+    Set<String> documentedResponses() {
         Set<String> answers = new TreeSet<>();
         calls().forEach(call -> operation(call)
                 .getJsonObject("responses")
@@ -117,9 +117,9 @@ final class OpenApi {
         assertThat(content.fieldNames()).as(call + " " + status).containsExactly(contentType);
         JsonObject schema = content.getJsonObject(contentType).getJsonObject("schema");
         Object value = contentType.endsWith("json") ? Json.decodeValue(body) : body;
-        List<String> mistakes = new ArrayList<>();
-        check(value, schema, "answer", mistakes);
-        assertThat(mistakes).as(call + " " + status + ": " + body).isEmpty();
+        List<String> mismatches = new ArrayList<>();
+        check(value, schema, "answer", mismatches);
+        assertThat(mismatches).as(call + " " + status + ": " + body).isEmpty();
     }
 
     private JsonObject resolve(JsonObject object) {
@@ -139,9 +139,9 @@ final class OpenApi {
         return found;
     }
 
-    private void check(Object value, JsonObject reference, String where, List<String> mistakes) {
+    private void check(Object value, JsonObject reference, String where, List<String> mismatches) {
         JsonObject schema = resolve(reference);
-        assertThat(KNOWN).as(where).containsAll(schema.fieldNames());
+        assertThat(SUPPORTED_KEYWORDS).as(where).containsAll(schema.fieldNames());
         JsonArray alternatives = schema.getJsonArray("oneOf", schema.getJsonArray("anyOf"));
         if (alternatives != null) {
             long fitting = alternatives.stream()
@@ -151,42 +151,42 @@ final class OpenApi {
                         return found.isEmpty();
                     })
                     .count();
-            require(fitting == 1, where + " fits " + fitting + " alternatives", mistakes);
+            require(fitting == 1, where + " fits " + fitting + " alternatives", mismatches);
             return;
         }
         Object type = schema.getValue("type");
         List<Object> types =
                 type instanceof JsonArray several ? several.stream().toList() : List.of(type);
         if (!types.contains(typeOf(value))) {
-            mistakes.add(where + " is " + typeOf(value) + ", not " + types);
+            mismatches.add(where + " is " + typeOf(value) + ", not " + types);
             return;
         }
         require(
                 !schema.containsKey("enum") || schema.getJsonArray("enum").contains(value),
                 where + " is not in the enum: " + value,
-                mistakes);
+                mismatches);
         switch (value) {
-            case JsonObject object -> checkFields(object, schema, where, mistakes);
+            case JsonObject object -> checkFields(object, schema, where, mismatches);
             case JsonArray array ->
-                array.forEach(item -> check(item, schema.getJsonObject("items"), where + "[]", mistakes));
+                array.forEach(item -> check(item, schema.getJsonObject("items"), where + "[]", mismatches));
             case Number number -> {
                 require(
                         number.longValue() >= schema.getLong("minimum", Long.MIN_VALUE),
                         where + " too small",
-                        mistakes);
+                        mismatches);
                 require(
                         number.longValue() < schema.getLong("exclusiveMaximum", Long.MAX_VALUE),
                         where + " too large",
-                        mistakes);
+                        mismatches);
             }
-            case String text -> checkText(text, schema, where, mistakes);
+            case String text -> checkText(text, schema, where, mismatches);
             case null, default -> {}
         }
     }
 
-    private void checkFields(JsonObject object, JsonObject schema, String where, List<String> mistakes) {
+    private void checkFields(JsonObject object, JsonObject schema, String where, List<String> mismatches) {
         if (schema.getValue("additionalProperties") instanceof JsonObject each) {
-            object.forEach(field -> check(field.getValue(), each, where + "." + field.getKey(), mistakes));
+            object.forEach(field -> check(field.getValue(), each, where + "." + field.getKey(), mismatches));
             return;
         }
         JsonObject properties = schema.getJsonObject("properties");
@@ -195,31 +195,31 @@ final class OpenApi {
                 .isTrue();
         Set<String> required = new TreeSet<>();
         schema.getJsonArray("required", new JsonArray()).forEach(name -> required.add((String) name));
-        require(object.fieldNames().containsAll(required), where + " lacks one of " + required, mistakes);
+        require(object.fieldNames().containsAll(required), where + " lacks one of " + required, mismatches);
         for (String name : object.fieldNames()) {
             if (properties.containsKey(name)) {
-                check(object.getValue(name), properties.getJsonObject(name), where + "." + name, mistakes);
+                check(object.getValue(name), properties.getJsonObject(name), where + "." + name, mismatches);
             } else {
-                mistakes.add(where + "." + name + " is not documented");
+                mismatches.add(where + "." + name + " is not documented");
             }
         }
     }
 
-    private static void checkText(String text, JsonObject schema, String where, List<String> mistakes) {
+    private static void checkText(String text, JsonObject schema, String where, List<String> mismatches) {
         if ("date-time".equals(schema.getString("format"))) {
             try {
                 Instant.parse(text);
             } catch (DateTimeParseException _) {
-                mistakes.add(where + " is not a date-time: " + text);
+                mismatches.add(where + " is not a date-time: " + text);
             }
         }
         String pattern = schema.getString("pattern", "");
-        require(Pattern.compile(pattern).matcher(text).find(), where + " does not match " + pattern, mistakes);
+        require(Pattern.compile(pattern).matcher(text).find(), where + " does not match " + pattern, mismatches);
     }
 
-    private static void require(boolean so, String otherwise, List<String> mistakes) {
-        if (!so) {
-            mistakes.add(otherwise);
+    private static void require(boolean condition, String otherwise, List<String> mismatches) {
+        if (!condition) {
+            mismatches.add(otherwise);
         }
     }
 

@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 /** A local program that uses the API, like an application. {@link #close} kills it. */
 final class Program implements AutoCloseable {
 
-    private static final long PATIENCE_SECONDS = 20;
+    private static final long AWAIT_TIMEOUT_SECONDS = 20;
 
     private final Process process;
     private final LinkedBlockingQueue<String> lines = new LinkedBlockingQueue<>();
@@ -38,9 +38,9 @@ final class Program implements AutoCloseable {
 
     /** The next line that it prints. */
     String nextLine() throws InterruptedException {
-        String line = lines.poll(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        String line = lines.poll(AWAIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         if (line == null) {
-            throw new AssertionError("the program printed nothing in " + PATIENCE_SECONDS + " s");
+            throw new AssertionError("the program printed nothing in " + AWAIT_TIMEOUT_SECONDS + " s");
         }
         return line;
     }
@@ -57,8 +57,8 @@ final class Program implements AutoCloseable {
 
     /** Waits until the program has ended. */
     int exitCode() throws InterruptedException {
-        if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-            throw new AssertionError("the program did not end in " + PATIENCE_SECONDS + " s");
+        if (!process.waitFor(AWAIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+            throw new AssertionError("the program did not end in " + AWAIT_TIMEOUT_SECONDS + " s");
         }
         return process.exitValue();
     }

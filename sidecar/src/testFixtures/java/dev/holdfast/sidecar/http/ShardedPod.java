@@ -28,7 +28,7 @@ final class ShardedPod implements AutoCloseable {
     final String path;
 
     private final ApiFixture pods;
-    private final OpenApi described;
+    private final OpenApi openApi;
 
     ShardedPod(ApiFixture pods, String pod, String lock, int count, Duration lease) throws Exception {
         Redlock redlock = pods.cluster.client(pod);
@@ -42,32 +42,32 @@ final class ShardedPod implements AutoCloseable {
                 .toCompletionStage()
                 .toCompletableFuture()
                 .get(10, TimeUnit.SECONDS);
-        this.described = new OpenApi(pods.get(port, "/openapi.yaml").body());
+        this.openApi = new OpenApi(pods.get(port, "/openapi.yaml").body());
         shards.start();
     }
 
-    JsonObject ask(String query) throws Exception {
+    JsonObject poll(String query) throws Exception {
         return new JsonObject(
                 checked("GET /v1/locks/{lock}", pods.get(port, path + query)).body());
     }
 
     /** Asks until the answer matches. */
     JsonObject await(String query, Predicate<JsonObject> wanted) throws Exception {
-        JsonObject state = ask(query);
+        JsonObject state = poll(query);
         while (!wanted.test(state)) {
             Thread.sleep(20);
-            state = ask(query);
+            state = poll(query);
         }
         return state;
     }
 
     /** Asks until this pod has all shards. */
-    JsonObject awaitAll() throws Exception {
-        return await("", ShardedPod::hasAll);
+    JsonObject awaitAllShards() throws Exception {
+        return await("", ShardedPod::hasAllShards);
     }
 
     /** The lock in the list of all locks. */
-    JsonObject listed() throws Exception {
+    JsonObject listEntry() throws Exception {
         return new JsonArray(
                         checked("GET /v1/locks", pods.get(port, "/v1/locks")).body())
                 .getJsonObject(0);
@@ -83,12 +83,12 @@ final class ShardedPod implements AutoCloseable {
 
     /** Fails unless an event has the fields of an answer. */
     void check(EventReader.Event event) {
-        described.check(
+        openApi.check(
                 "GET /v1/locks/{lock}", 200, "application/json", event.data().encode());
     }
 
     private HttpResponse<String> checked(String call, HttpResponse<String> answer) {
-        described.check(
+        openApi.check(
                 call,
                 answer.statusCode(),
                 answer.headers().firstValue("content-type").orElse(""),
@@ -96,12 +96,12 @@ final class ShardedPod implements AutoCloseable {
         return answer;
     }
 
-    static boolean hasAll(JsonObject state) {
+    static boolean hasAllShards(JsonObject state) {
         return state.containsKey("of") && state.getJsonArray("shards").size() == state.getInteger("of");
     }
 
     /** One field of each shard in {@code shards} or {@code leaving}. */
-    static List<Long> each(JsonObject state, String list, String field) {
+    static List<Long> fieldValues(JsonObject state, String list, String field) {
         JsonArray shards = state.getJsonArray(list);
         return IntStream.range(0, shards.size())
                 .mapToObj(at -> shards.getJsonObject(at).getLong(field))

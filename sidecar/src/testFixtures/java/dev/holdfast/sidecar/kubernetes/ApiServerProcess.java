@@ -28,8 +28,8 @@ public final class ApiServerProcess implements AutoCloseable {
                     "k8s")
             .toAbsolutePath();
 
-    /** Why a test is skipped if {@link #programs} is empty. */
-    public static final String NOT_INSTALLED = "put etcd, kube-apiserver and kubectl into " + VERSIONS
+    /** Why a test is skipped if {@link #binariesFolder} is empty. */
+    public static final String NOT_INSTALLED_MESSAGE = "put etcd, kube-apiserver and kubectl into " + VERSIONS
             + "/<version>-linux-amd64, or set KUBE_API_TEST_DIR";
 
     /** Long enough for a busy machine. */
@@ -43,7 +43,7 @@ public final class ApiServerProcess implements AutoCloseable {
      * @param flags further flags of kube-apiserver, with their values
      */
     public ApiServerProcess(Map<String, String> flags) throws IOException {
-        Path programs = programs().orElseThrow(() -> new IllegalStateException(NOT_INSTALLED));
+        Path programs = binariesFolder().orElseThrow(() -> new IllegalStateException(NOT_INSTALLED_MESSAGE));
         KubeAPIServerConfigBuilder config = KubeAPIServerConfigBuilder.anAPIServerConfig()
                 .withOfflineMode(true)
                 .withTestDir(directory().toString())
@@ -61,7 +61,7 @@ public final class ApiServerProcess implements AutoCloseable {
     }
 
     /** The folder with etcd, kube-apiserver and kubectl, if they are installed. */
-    public static Optional<Path> programs() {
+    public static Optional<Path> binariesFolder() {
         try (Stream<Path> versions = Files.list(VERSIONS)) {
             return versions.filter(folder -> Stream.of("etcd", "kube-apiserver", "kubectl")
                             .allMatch(program -> Files.isExecutable(folder.resolve(program))))

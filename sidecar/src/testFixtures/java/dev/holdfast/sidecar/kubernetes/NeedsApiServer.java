@@ -19,10 +19,10 @@ public @interface NeedsApiServer {
     final class Condition implements ExecutionCondition {
         @Override
         public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-            if (ApiServerProcess.programs().isPresent()) {
+            if (ApiServerProcess.binariesFolder().isPresent()) {
                 return ConditionEvaluationResult.enabled("the programs are installed");
             }
-            String reason = "skipped: " + ApiServerProcess.NOT_INSTALLED;
+            String reason = "skipped: " + ApiServerProcess.NOT_INSTALLED_MESSAGE;
             System.err.println(context.getDisplayName() + " " + reason);
             return ConditionEvaluationResult.disabled(reason);
         }

@@ -31,7 +31,7 @@ public final class TestApiServer {
 
     /** The server of this JVM. The first call starts it. */
     public static TestApiServer running() {
-        return Running.SERVER;
+        return LazyHolder.SERVER;
     }
 
     /** A client with all rights. */
@@ -48,13 +48,13 @@ public final class TestApiServer {
     }
 
     /** The certificate authority, as PEM. */
-    public String authority() throws IOException {
+    public String caCertificate() throws IOException {
         return config.getCaCertData() == null
                 ? Files.readString(Path.of(config.getCaCertFile()))
                 : new String(Base64.getDecoder().decode(config.getCaCertData()), StandardCharsets.US_ASCII);
     }
 
-    private static final class Running {
+    private static final class LazyHolder {
         static final TestApiServer SERVER = new TestApiServer();
     }
 }

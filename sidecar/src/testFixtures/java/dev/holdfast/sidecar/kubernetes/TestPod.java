@@ -71,15 +71,15 @@ public final class TestPod {
                         .endRule()
                         .build())
                 .create();
-        allow();
+        grantPermissions();
         uid = create();
         Files.createDirectories(directory.resolve("kubernetes"));
-        writeAuthority(server.authority());
+        writeAuthority(server.caCertificate());
         writeToken(token());
     }
 
     /** Creates the role binding of the service account. */
-    void allow() {
+    void grantPermissions() {
         server.client()
                 .resource(new RoleBindingBuilder()
                         .withNewMetadata()
@@ -92,7 +92,7 @@ public final class TestPod {
                 .create();
     }
 
-    void forbid() {
+    void revokePermissions() {
         server.client()
                 .rbac()
                 .roleBindings()
@@ -167,7 +167,7 @@ public final class TestPod {
     }
 
     /** Makes the pod's container look as if it crashes again and again. */
-    public void crash() {
+    public void reportCrashLoop() {
         resource()
                 .editStatus(as -> new PodBuilder(as)
                         .editStatus()
@@ -186,7 +186,7 @@ public final class TestPod {
     }
 
     /** Makes the pod's container look as if it has done its work. */
-    public void finish() {
+    public void reportCompleted() {
         resource()
                 .editStatus(as -> new PodBuilder(as)
                         .editStatus()
@@ -281,10 +281,10 @@ public final class TestPod {
 
     /** A lock's condition as {@code status/reason/message}; empty if there is none. */
     public String condition(String lock) {
-        return show(resource().get(), lock);
+        return formatCondition(resource().get(), lock);
     }
 
-    private static String show(Pod pod, String lock) {
+    private static String formatCondition(Pod pod, String lock) {
         return find(pod, lock)
                 .map(one -> one.getStatus() + "/" + one.getReason() + "/" + one.getMessage())
                 .orElse("");
@@ -318,7 +318,7 @@ public final class TestPod {
                 @Override
                 public void eventReceived(Action action, Pod pod) {
                     if (action == Action.MODIFIED) {
-                        entries.add(show(pod, lock));
+                        entries.add(formatCondition(pod, lock));
                     }
                 }
 

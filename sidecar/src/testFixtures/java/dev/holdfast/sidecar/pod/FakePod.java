@@ -18,7 +18,7 @@ import java.util.function.Consumer;
  */
 final class FakePod implements OwnPod {
 
-    static final Duration ANSWER = Duration.ofMillis(10);
+    static final Duration RESPONSE_DELAY = Duration.ofMillis(10);
 
     Containers containers = Containers.WAITING;
     Fate fate = new Fate.Stays();
@@ -27,7 +27,7 @@ final class FakePod implements OwnPod {
     boolean isCreated = true;
     int sidecarRestarts;
     PodView.Creation creation = PodView.Creation.FOLLOWS_PROBE;
-    boolean answers = true;
+    boolean isResponsive = true;
     int reads;
 
     private final FakeTime time;
@@ -46,8 +46,8 @@ final class FakePod implements OwnPod {
     public CompletableFuture<PodView> read() {
         reads++;
         CompletableFuture<PodView> view = new CompletableFuture<>();
-        if (answers) {
-            time.after(ANSWER.toNanos(), () -> view.complete(show()));
+        if (isResponsive) {
+            time.after(RESPONSE_DELAY.toNanos(), () -> view.complete(publishState()));
         }
         return view;
     }
@@ -58,7 +58,7 @@ final class FakePod implements OwnPod {
     }
 
     /** Answers a patch of the conditions. */
-    PodView show() {
+    PodView publishState() {
         PodView view = new PodView(
                 containers, isReady, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE, creation);
         observers.forEach(observer -> observer.accept(view));

@@ -63,7 +63,7 @@ final class ModelLock implements WorkerHost {
     }
 
     /** Runs what is due on the event loop. */
-    void serve(Workers workers) {
+    void runDueTasks(Workers workers) {
         List<Runnable> due = List.copyOf(replies);
         replies.clear();
         due.forEach(Runnable::run);

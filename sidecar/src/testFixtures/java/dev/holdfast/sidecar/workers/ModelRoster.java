@@ -8,7 +8,7 @@ final class ModelRoster {
 
     private final ModelLock lock;
     private long memberUntil;
-    private boolean takes;
+    private boolean acceptsShards;
     private boolean hasResigned;
     private long standsDownUntil;
 
@@ -17,7 +17,7 @@ final class ModelRoster {
     }
 
     void onRequest(boolean wantsMore) {
-        takes = wantsMore;
+        acceptsShards = wantsMore;
         hasResigned &= !lock.held.isEmpty() || lock.millis < standsDownUntil;
         memberUntil = hasResigned ? 0 : lock.millis + Math.max(10_000, lock.lease);
     }
@@ -41,8 +41,8 @@ final class ModelRoster {
         return lock.millis < memberUntil;
     }
 
-    boolean takes() {
-        return isMember() && takes;
+    boolean acceptsShards() {
+        return isMember() && acceptsShards;
     }
 
     boolean hasResigned() {

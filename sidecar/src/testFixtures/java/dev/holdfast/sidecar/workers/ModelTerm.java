@@ -6,12 +6,12 @@ import java.time.Duration;
 /** A term whose renewals always succeed. It outlives a sidecar, as a saved lease does. Times are in milliseconds. */
 final class ModelTerm implements ActiveTerm {
 
-    static final long LONGEST_PROMISE = 10_000;
-    static final long LONGEST_HAND_OVER = 30_000;
+    static final long MAX_VALIDITY_MILLIS = 10_000;
+    static final long MAX_HANDOVER_MILLIS = 30_000;
 
     final int shard;
     final long token;
-    long promisedUntil;
+    long validUntil;
     long keptUntil;
     long handOverSince = -1;
     boolean mayBeProlonged;
@@ -50,7 +50,7 @@ final class ModelTerm implements ActiveTerm {
 
     private void extend(long atMost) {
         long certain = lock.lease * 9 / 10 - sinceRenewal();
-        promisedUntil = Math.max(promisedUntil, lock.millis + Math.min(atMost, certain));
+        validUntil = Math.max(validUntil, lock.millis + Math.min(atMost, certain));
     }
 
     private long sinceRenewal() {
@@ -79,23 +79,23 @@ final class ModelTerm implements ActiveTerm {
 
     @Override
     public Duration promise() {
-        return promise(LONGEST_PROMISE);
+        return promise(MAX_VALIDITY_MILLIS);
     }
 
     @Override
     public Duration promisedFor() {
-        return Duration.ofMillis(Math.max(0, promisedUntil - lock.millis));
+        return Duration.ofMillis(Math.max(0, validUntil - lock.millis));
     }
 
     @Override
     public boolean hasGrantedValidity() {
-        return promisedUntil > 0;
+        return validUntil > 0;
     }
 
     @Override
     public Duration prolong() {
-        if (mayBeProlonged && promisedUntil > lock.millis) {
-            extend(Math.min(LONGEST_PROMISE, handOverSince + LONGEST_HAND_OVER - lock.millis));
+        if (mayBeProlonged && validUntil > lock.millis) {
+            extend(Math.min(MAX_VALIDITY_MILLIS, handOverSince + MAX_HANDOVER_MILLIS - lock.millis));
         }
         return promise();
     }
@@ -122,7 +122,7 @@ final class ModelTerm implements ActiveTerm {
 
     /** When a hand-over ends without a resignation. */
     long handOverEnd() {
-        return Math.max(promisedUntil, mayBeProlonged ? Math.min(keptUntil, handOverSince + LONGEST_HAND_OVER) : 0);
+        return Math.max(validUntil, mayBeProlonged ? Math.min(keptUntil, handOverSince + MAX_HANDOVER_MILLIS) : 0);
     }
 
     @Override

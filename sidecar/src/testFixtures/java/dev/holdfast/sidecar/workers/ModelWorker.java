@@ -24,7 +24,7 @@ final class ModelWorker {
     boolean isEnding;
 
     /** When the present sidecar first heard of it; -1 before that. */
-    long appearedAt = -1;
+    long firstSeenAt = -1;
 
     private final WorkerSimulation pod;
     private final ModelLock lock;
@@ -35,7 +35,7 @@ final class ModelWorker {
     private long crashesAt = NOT_YET;
 
     /** Whether it has missed a poll, so that its validity may end. */
-    private boolean isLate;
+    private boolean hasMissedPoll;
 
     private static final class Work {
         long validUntil;
@@ -68,7 +68,7 @@ final class ModelWorker {
 
     /** @param sidecar empty while it restarts */
     void step(Optional<Workers> sidecar) {
-        isLate |= isFrozen || sidecar.isEmpty();
+        hasMissedPoll |= isFrozen || sidecar.isEmpty();
         wasUnconnected |= isFrozen && !isConnected;
         if (!isFrozen && !hasEnded && !crashes()) {
             work.forEach(this::checkValidity);
@@ -96,9 +96,9 @@ final class ModelWorker {
     }
 
     private void lose(ModelTerm term, Work it) {
-        boolean isWaitedFor = term.mayBeProlonged && lock.millis < term.handOverSince + ModelTerm.LONGEST_HAND_OVER;
+        boolean isWaitedFor = term.mayBeProlonged && lock.millis < term.handOverSince + ModelTerm.MAX_HANDOVER_MILLIS;
         boolean mustKeep = term.handOverSince >= 0 ? isWaitedFor : !term.isOver;
-        pod.require(isLate || !mustKeep, WorkerRule.KEEPS_TERM, () -> id + " has lost " + term);
+        pod.require(hasMissedPoll || !mustKeep, WorkerRule.KEEPS_TERM, () -> id + " has lost " + term);
         it.validUntil = 0;
         stop(it);
     }
@@ -133,7 +133,7 @@ final class ModelWorker {
     }
 
     private void appear() {
-        appearedAt = appearedAt < 0 ? pod.nextMoment() : appearedAt;
+        firstSeenAt = firstSeenAt < 0 ? pod.nextSequenceNumber() : firstSeenAt;
     }
 
     private void resign(Workers sidecar, ModelTerm term) {
@@ -157,7 +157,7 @@ final class ModelWorker {
                 lose(term, it);
             }
         });
-        isLate = false;
+        hasMissedPoll = false;
         boolean hasNews = false;
         for (ModelTerm term : List.copyOf(lock.held)) {
             if (response.validity().containsKey(term)) {

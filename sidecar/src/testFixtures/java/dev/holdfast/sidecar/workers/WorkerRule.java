@@ -24,12 +24,12 @@ enum WorkerRule {
     PROTOCOL;
 
     /** Ends a schedule. */
-    static final class Broken extends AssertionError {
+    static final class RuleViolation extends AssertionError {
         private static final long serialVersionUID = 1;
 
         final WorkerRule rule;
 
-        Broken(WorkerRule rule, String story) {
+        RuleViolation(WorkerRule rule, String story) {
             super(rule + ": " + story);
             this.rule = rule;
         }

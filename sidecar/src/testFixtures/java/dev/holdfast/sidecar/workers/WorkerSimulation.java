@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class WorkerSimulation {
 
-    private static final int FAULTS = 25;
+    private static final int FAULT_COUNT = 25;
 
     final Kind kind;
     final Random random;
@@ -39,11 +39,11 @@ final class WorkerSimulation {
     private final boolean hasCallerWithoutId;
     private final List<Shard> shards;
     private final List<ModelWorker> workers = new ArrayList<>();
-    private final List<String> story = new ArrayList<>();
+    private final List<String> eventLog = new ArrayList<>();
     private Optional<Workers> sidecar;
     private long restartsAt;
-    private long disturbedAt;
-    private long moments;
+    private long lastFaultAt;
+    private long sequenceNumber;
     private int started;
     private boolean isPolling;
     private boolean hasHadWorkers;
@@ -98,15 +98,15 @@ final class WorkerSimulation {
         this.shards = IntStream.range(0, kind == Kind.SHARDS ? 3 : 1)
                 .mapToObj(Shard::new)
                 .toList();
-        this.sidecar = Optional.of(fault.plant(kind, lock, History.NONE));
+        this.sidecar = Optional.of(fault.createWithFault(kind, lock, History.NONE));
         lock.onGivenUp = this::onGivenUp;
     }
 
-    /** Throws {@link WorkerRule.Broken} for the first rule that the schedule breaks. */
+    /** Throws {@link WorkerRule.RuleViolation} for the first rule that the schedule breaks. */
     void run() {
-        for (int i = 0; i < FAULTS; i++) {
-            disturb();
-            disturbedAt = lock.millis;
+        for (int i = 0; i < FAULT_COUNT; i++) {
+            injectRandomFault();
+            lastFaultAt = lock.millis;
             long until = lock.millis + random.nextLong(random.nextBoolean() ? 1_000 : 2 * failover());
             while (lock.millis < until) {
                 step();
@@ -118,7 +118,7 @@ final class WorkerSimulation {
         return lock.lease + lock.lockDelay + 2_000;
     }
 
-    private void disturb() {
+    private void injectRandomFault() {
         switch (random.nextInt(14)) {
             case 0, 1 -> start();
             case 2, 3 -> toAWorker("freezes or thaws", it -> it.isFrozen = !it.isFrozen);
@@ -194,7 +194,7 @@ final class WorkerSimulation {
     }
 
     void end(ModelWorker worker) {
-        long moment = nextMoment();
+        long moment = nextSequenceNumber();
         for (Shard shard : shards) {
             if (shard.worker == worker && worker.isConnected) {
                 shard.closedAt = moment;
@@ -224,7 +224,7 @@ final class WorkerSimulation {
         restartsAt = lock.millis + random.nextLong(lock.lease / 2);
         for (ModelWorker worker : workers) {
             worker.onClosedBySidecar();
-            worker.appearedAt = -1;
+            worker.firstSeenAt = -1;
         }
         shards.forEach(shard -> shard.closedAt = -1);
         crashForgottenAt = 0;
@@ -243,8 +243,8 @@ final class WorkerSimulation {
         boolean resumesWorker = lock.held.stream().anyMatch(term -> !term.worker.isEmpty());
         lock.status = hadWorkers || resumesWorker ? Status.PRESENT : Status.UNUSED;
         lock.restart();
-        sidecar = Optional.of(fault.plant(kind, lock, lock.history));
-        disturbedAt = lock.millis;
+        sidecar = Optional.of(fault.createWithFault(kind, lock, lock.history));
+        lastFaultAt = lock.millis;
     }
 
     private void step() {
@@ -256,7 +256,7 @@ final class WorkerSimulation {
         List<Runnable> actions = new ArrayList<>();
         workers.forEach(worker -> actions.add(() -> worker.step(sidecar)));
         sidecar.ifPresent(running -> {
-            actions.add(() -> lock.serve(running));
+            actions.add(() -> lock.runDueTasks(running));
             actions.add(() -> shards.forEach(this::elect));
             actions.add(() -> requestWithoutId(running));
         });
@@ -272,7 +272,7 @@ final class WorkerSimulation {
     private void elect(Shard shard) {
         ModelTerm term = shard.term;
         boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
-        boolean campaigns = kind != Kind.SHARDS || lock.roster.takes();
+        boolean campaigns = kind != Kind.SHARDS || lock.roster.acceptsShards();
         if (term != null) {
             if (kind == Kind.SHARDS && !lock.roster.isMember() && !term.isHandingOver()) {
                 handOver(term, lock.roster.hasResigned());
@@ -302,10 +302,10 @@ final class WorkerSimulation {
         lock.release(term);
         shard.term = null;
         if (!term.isGivenUp || term.mayBeProlonged) {
-            long limit = term.mayBeProlonged ? term.handOverSince + ModelTerm.LONGEST_HAND_OVER : 0;
+            long limit = term.mayBeProlonged ? term.handOverSince + ModelTerm.MAX_HANDOVER_MILLIS : 0;
             shard.protectedUntil = Math.min(shard.protectedUntil, limit);
         }
-        shard.freeAt = isUnconfirmed ? Math.max(lock.millis, term.promisedUntil) + lock.lockDelay : lock.millis;
+        shard.freeAt = isUnconfirmed ? Math.max(lock.millis, term.validUntil) + lock.lockDelay : lock.millis;
         if (!isUnconfirmed && !term.isGivenUp) {
             shard.worker = null;
         }
@@ -322,7 +322,7 @@ final class WorkerSimulation {
             for (ModelTerm term : lock.held) {
                 Optional<Duration> limit = running.limitWithoutId(term);
                 require(limit.isEmpty() || !term.worker.isEmpty(), WorkerRule.PROTOCOL, () -> term + " has a limit");
-                long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.LONGEST_PROMISE))
+                long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.MAX_VALIDITY_MILLIS))
                         .toMillis();
                 if (term.worker.isEmpty() && !(kind == Kind.SHARDS && hasHadWorkers)) {
                     // The sidecar cannot know that this caller does not work.
@@ -364,7 +364,7 @@ final class WorkerSimulation {
                 && !shard.isRepeatedCrash
                 && shard.token == term.token
                 && shard.closedAt >= 0
-                && worker.appearedAt > shard.closedAt;
+                && worker.firstSeenAt > shard.closedAt;
     }
 
     private void onValidity(ModelWorker worker, ModelTerm term, long validFor) {
@@ -394,7 +394,7 @@ final class WorkerSimulation {
 
     /** A sidecar forgets a silent worker that has no connection, so that one appears again. */
     private boolean mayReplace(Shard shard, ModelWorker worker) {
-        return shard.hasClosed && (worker.appearedAt > shard.closedAt || worker.wasUnconnected);
+        return shard.hasClosed && (worker.firstSeenAt > shard.closedAt || worker.wasUnconnected);
     }
 
     void onStopped(ModelWorker worker, ModelTerm term) {
@@ -403,7 +403,7 @@ final class WorkerSimulation {
         if (shard.worker == worker && shard.token == term.token) {
             shard.worker = null;
         }
-        disturbedAt = lock.millis;
+        lastFaultAt = lock.millis;
     }
 
     private void onGivenUp(ModelTerm term) {
@@ -439,7 +439,7 @@ final class WorkerSimulation {
         boolean isStopping = kind == Kind.SHARDS
                 && !lock.hasStandby
                 && lock.roster.hasResigned()
-                && lock.held.stream().anyMatch(term -> term.isHandingOver() && term.promisedUntil > lock.millis);
+                && lock.held.stream().anyMatch(term -> term.isHandingOver() && term.validUntil > lock.millis);
         if (!isWanted
                 || isStopping
                 || lock.millis < shard.elsewhereUntil
@@ -449,26 +449,26 @@ final class WorkerSimulation {
         // A second crash follows the first, and the validity of a reader follows the lease of a silent worker.
         boolean hasTwoSteps = isCrashLooping || (kind == Kind.SHARDS && hasCallerWithoutId);
         require(
-                lock.millis <= Math.max(shard.servedAt, disturbedAt) + failover() + (hasTwoSteps ? 15_000 : 0),
+                lock.millis <= Math.max(shard.servedAt, lastFaultAt) + failover() + (hasTwoSteps ? 15_000 : 0),
                 WorkerRule.SOMEBODY_WORKS,
                 () -> "nobody works on shard " + shard.number);
     }
 
     private void checkStatus() {
-        if (lock.millis > disturbedAt + failover() && workers.stream().allMatch(it -> it.isFrozen)) {
+        if (lock.millis > lastFaultAt + failover() && workers.stream().allMatch(it -> it.isFrozen)) {
             require(lock.status != Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
         }
     }
 
     /** Orders what happens within one step. */
-    long nextMoment() {
-        return ++moments;
+    long nextSequenceNumber() {
+        return ++sequenceNumber;
     }
 
     void require(boolean isKept, WorkerRule rule, Supplier<String> what) {
         if (!isKept) {
             log(what.get());
-            throw new WorkerRule.Broken(
+            throw new WorkerRule.RuleViolation(
                     rule,
                     "-Dsimulation.seed=%d, %s, lease %d, lockDelay %d, caller without an id %b, once %b%n%s"
                             .formatted(
@@ -478,11 +478,11 @@ final class WorkerSimulation {
                                     lock.lockDelay,
                                     hasCallerWithoutId,
                                     runsOnce,
-                                    String.join("\n", story)));
+                                    String.join("\n", eventLog)));
         }
     }
 
     private void log(String event) {
-        story.add(lock.millis + " " + event);
+        eventLog.add(lock.millis + " " + event);
     }
 }

@@ -30,7 +30,7 @@ enum WorkersFault {
     FORGETS_EACH_WORKER,
     PROTECTS_ONLY_THE_VALIDITY;
 
-    Workers plant(Kind kind, WorkerHost host, WorkerReport.History saved) {
+    Workers createWithFault(Kind kind, WorkerHost host, WorkerReport.History saved) {
         return this == NONE
                 ? new Workers(kind, host, saved)
                 : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? Kind.LEADER : kind, host, saved);

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
  * A test application that polls its sidecar for shards ten times a second, resigns those that are being handed over,
  * and records each granted validity.
  */
-final class AskingApplication implements AutoCloseable {
+final class PollingApplication implements AutoCloseable {
 
     /**
      * The time in which an application may work on a shard under one token, by {@link System#nanoTime}.
@@ -21,15 +21,15 @@ final class AskingApplication implements AutoCloseable {
      * @param from when the first answer with this token arrived
      * @param until when the last promise ends, or when the application resigned
      */
-    record Turn(String pod, int shard, long token, long from, long until) {}
+    record ShardTerm(String pod, int shard, long token, long from, long until) {}
 
     final SidecarProcess sidecar;
 
-    private final Map<List<Long>, Turn> turns = new HashMap<>();
+    private final Map<List<Long>, ShardTerm> terms = new HashMap<>();
     private final Thread thread;
     private volatile Map<Integer, Long> tokens = Map.of();
 
-    AskingApplication(SidecarProcess sidecar) {
+    PollingApplication(SidecarProcess sidecar) {
         this.sidecar = sidecar;
         this.thread = Thread.ofVirtual().name("shard-worker").start(this::run);
     }
@@ -39,8 +39,8 @@ final class AskingApplication implements AutoCloseable {
         return tokens;
     }
 
-    synchronized List<Turn> turns() {
-        return new ArrayList<>(turns.values());
+    synchronized List<ShardTerm> terms() {
+        return new ArrayList<>(terms.values());
     }
 
     private void run() {
@@ -49,7 +49,7 @@ final class AskingApplication implements AutoCloseable {
                 long asked = System.nanoTime();
                 Optional<JsonObject> answer = sidecar.state();
                 if (answer.isPresent()) {
-                    onAnswer(answer.get(), asked, System.nanoTime());
+                    onResponse(answer.get(), asked, System.nanoTime());
                 } else {
                     tokens = Map.of();
                 }
@@ -60,19 +60,19 @@ final class AskingApplication implements AutoCloseable {
         }
     }
 
-    private void onAnswer(JsonObject answer, long asked, long answered) {
+    private void onResponse(JsonObject answer, long asked, long answered) {
         Map<Integer, Long> now = new HashMap<>();
         JsonArray staying = answer.getJsonArray("shards");
         for (int i = 0; i < staying.size(); i++) {
             JsonObject shard = staying.getJsonObject(i);
             now.put(shard.getInteger("shard"), shard.getLong("fencingToken"));
-            note(shard, answered, asked + TimeUnit.MILLISECONDS.toNanos(shard.getLong("validForMs")), false);
+            recordValidity(shard, answered, asked + TimeUnit.MILLISECONDS.toNanos(shard.getLong("validForMs")), false);
         }
         tokens = Map.copyOf(now);
         JsonArray leaving = answer.getJsonArray("leaving");
         for (int i = 0; i < leaving.size(); i++) {
             JsonObject shard = leaving.getJsonObject(i);
-            note(shard, answered, answered, true);
+            recordValidity(shard, answered, answered, true);
             JsonObject body = new JsonObject()
                     .put("shard", shard.getInteger("shard"))
                     .put("fencingToken", shard.getLong("fencingToken"));
@@ -81,12 +81,12 @@ final class AskingApplication implements AutoCloseable {
     }
 
     /** A promise stays until its end, whatever later answers say. Only a resignation ends it earlier. */
-    private synchronized void note(JsonObject shard, long from, long until, boolean resigns) {
-        Turn turn = new Turn(sidecar.pod(), shard.getInteger("shard"), shard.getLong("fencingToken"), from, until);
-        turns.merge(
-                List.of((long) turn.shard(), turn.token()),
-                turn,
-                (known, _) -> new Turn(
+    private synchronized void recordValidity(JsonObject shard, long from, long until, boolean resigns) {
+        ShardTerm shardTerm = new ShardTerm(sidecar.pod(), shard.getInteger("shard"), shard.getLong("fencingToken"), from, until);
+        terms.merge(
+                List.of((long) shardTerm.shard(), shardTerm.token()),
+                shardTerm,
+                (known, _) -> new ShardTerm(
                         known.pod(),
                         known.shard(),
                         known.token(),
@@ -95,7 +95,7 @@ final class AskingApplication implements AutoCloseable {
     }
 
     /** Asks no more. The sidecar runs on. */
-    void stopAsking() throws InterruptedException {
+    void stopPolling() throws InterruptedException {
         thread.interrupt();
         thread.join();
         tokens = Map.of();

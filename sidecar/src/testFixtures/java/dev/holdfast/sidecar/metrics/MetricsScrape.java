@@ -8,12 +8,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** A parsed scrape in the text format of Prometheus. */
-record Scraped(Map<String, String> types, Map<String, String> helps, List<Sample> samples) {
+record MetricsScrape(Map<String, String> types, Map<String, String> helps, List<Sample> samples) {
 
     private static final Pattern SAMPLE = Pattern.compile("([a-z_]+)(?:\\{(.*)})? (\\S+)");
     private static final Pattern LABEL = Pattern.compile("([a-z_]+)=\"([^\"]*)\",?");
 
-    static Scraped of(String text) {
+    static MetricsScrape of(String text) {
         Map<String, String> types = new TreeMap<>();
         Map<String, String> helps = new TreeMap<>();
         List<Sample> samples = new ArrayList<>();
@@ -27,7 +27,7 @@ record Scraped(Map<String, String> types, Map<String, String> helps, List<Sample
                 samples.add(sample(line));
             }
         }
-        return new Scraped(types, helps, samples);
+        return new MetricsScrape(types, helps, samples);
     }
 
     private static Sample sample(String line) {
