@@ -76,7 +76,7 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void start() {
         election.suspend(config.suspend());
-        preferenceRank.setPreferredLabels(config.prefer());
+        preferenceRank.setPreferredLabels(config.preferredLabels());
         priority.setIdleUntil(config.idleUntil());
         priority.setHasHandOverTimeout(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
@@ -92,7 +92,7 @@ final class ServedLeader implements ServedLock {
         config = updated;
         // Suspending starts no hand-over. The operator requests that, because it knows which holders may be asked.
         election.suspend(updated.suspend());
-        preferenceRank.setPreferredLabels(updated.prefer());
+        preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setIdleUntil(updated.idleUntil());
         election.setHandOverTimeout(updated.handOverTimeout());
         priority.setHasHandOverTimeout(updated.handOverTimeout().isPresent());

@@ -29,7 +29,7 @@ record ServedMutex(Mutex mutex) implements ServedLock {
 
     @Override
     public void applyConfigChange(LockConfig before, LockConfig updated) {
-        mutex.limitLeases(updated.longestKeyLease());
+        mutex.limitLeases(updated.maxKeyLeaseDuration());
         mutex.change(updated.lock());
     }
 }

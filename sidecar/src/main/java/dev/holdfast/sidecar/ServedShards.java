@@ -10,7 +10,7 @@ import java.util.function.IntConsumer;
 /**
  * A Shards lock that this sidecar serves.
  *
- * @param confirmResize confirms to the operator that this pod is ready for the shard count {@link LockConfig#nextShards}
+ * @param confirmResize confirms to the operator that this pod is ready for the shard count {@link LockConfig#pendingShardCount}
  */
 record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedLock {
 
@@ -43,11 +43,11 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
             shards.change(updated.lock());
         }
         shards.setHandOverTimeout(updated.handOverTimeout());
-        shards.expectResize(updated.nextShards() > 0);
+        shards.expectResize(updated.pendingShardCount() > 0);
         // Resize before lifting a pause. Otherwise the pod would briefly rejoin with the old shard count.
-        shards.resize(updated.shards());
+        shards.resize(updated.shardCount());
         shards.suspend(updated.suspend());
-        confirmResize.accept(updated.nextShards());
+        confirmResize.accept(updated.pendingShardCount());
     }
 
     @Override

@@ -11,7 +11,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.sidecar.config.ClusterIps;
+import dev.holdfast.sidecar.config.ClusterIpConnector;
 import dev.holdfast.sidecar.config.ConfigWatch;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
@@ -118,7 +118,7 @@ public final class SidecarMain {
 
     private SidecarMain(SidecarConfig config, EarlySocket sockets) {
         this.config = config;
-        this.startPolicy = StartPolicy.of(config.start(), System.getenv());
+        this.startPolicy = StartPolicy.of(config.startMode(), System.getenv());
         this.sockets = sockets;
         this.metrics = new SidecarMetrics(
                 config.locks().stream().flatMap(lock -> lock.cluster().stream()).findFirst());
@@ -262,27 +262,27 @@ public final class SidecarMain {
     }
 
     private ServedShards createShardsLock(LockConfig lock) {
-        Shards shards = new Shards(engineFor(lock.nodeSet()), lock.lock(), lock.shards(), config.machine(), environment);
+        Shards shards = new Shards(engineFor(lock.nodeSet()), lock.lock(), lock.shardCount(), config.kubernetesNode(), environment);
         podConditions.ifPresent(maintained -> maintained.keep(shards));
         metrics.add(shards);
         ShardEventLogger.attachTo(shards);
         shards.setHandOverTimeout(lock.handOverTimeout());
-        shards.expectResize(lock.nextShards() > 0);
+        shards.expectResize(lock.pendingShardCount() > 0);
         shards.suspend(lock.suspend());
         IntConsumer confirm = next -> podConditions.ifPresent(maintained -> maintained.confirmResize(shards.lock(), next));
-        confirm.accept(lock.nextShards());
+        confirm.accept(lock.pendingShardCount());
         return new ServedShards(shards, confirm);
     }
 
     private Mutex createMutex(LockConfig lock) {
         metrics.add(lock.lock().name());
-        return new Mutex(engineFor(lock.nodeSet()), lock.lock(), leases, lock.longestKeyLease());
+        return new Mutex(engineFor(lock.nodeSet()), lock.lock(), leases, lock.maxKeyLeaseDuration());
     }
 
     private Redlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
-            Redlock opened = ClusterIps.open(set, config.lockFolder(), config.pod(), environment, observer);
+            Redlock opened = ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
             savedState.keep(opened, set.uid());
             apiListening.thenRun(opened::start);
             metrics.add(set.name(), opened);
@@ -298,7 +298,7 @@ public final class SidecarMain {
         }
         HealthServer health = createHealthServer().onEnding(podTermination::onHook).serveHere(api);
         // Start the API before the health server, because the first server adopts the socket that was bound early.
-        Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
+        Future<?> listening = api.listen(config.apiPort(), config.localDevAddress()).compose(_ -> {
             sockets.beginToAccept();
             sockets.offerHealthSocket();
             return health.listen(config.healthAddress(), config.healthPort()).onSuccess(_ -> sockets.beginToAccept());
@@ -308,18 +308,18 @@ public final class SidecarMain {
         } catch (ExecutionException | TimeoutException e) {
             Throwable cause = e.getCause() == null ? e : e.getCause();
             logAndExit(
-                    "cannot listen on 127.0.0.1:" + config.port() + " and " + config.healthAddress() + ":"
+                    "cannot listen on 127.0.0.1:" + config.apiPort() + " and " + config.healthAddress() + ":"
                             + config.healthPort() + ": " + cause.getMessage()
                             + "; set HOLDFAST_PORT and HOLDFAST_HEALTH_PORT to free ports",
                     EXIT_PORT_IN_USE);
             return;
         }
-        if (config.isCopy()) {
+        if (config.isDebugCopy()) {
             log.warn(startPolicy.warningWithoutLocks(DEBUG_COPY_MESSAGE));
             return;
         }
         apiListening.complete(null);
-        configWatch.readFirstLabels();
+        configWatch.readInitialLabels();
         startPolicy.orderLocks(locks.leaderElections());
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
@@ -330,11 +330,11 @@ public final class SidecarMain {
     }
 
     private ApiServer createApiServer() {
-        return config.isCopy()
-                ? ApiServer.withoutLocks(vertx, config.pod(), leases, DEBUG_COPY_MESSAGE)
+        return config.isDebugCopy()
+                ? ApiServer.withoutLocks(vertx, config.podName(), leases, DEBUG_COPY_MESSAGE)
                 : new ApiServer(
                         vertx,
-                        config.pod(),
+                        config.podName(),
                         locks.leaderElections(),
                         locks.ofType(ServedMutex.class).map(ServedMutex::mutex).toList(),
                         locks.ofType(ServedShards.class).map(ServedShards::shards).toList(),
@@ -354,7 +354,7 @@ public final class SidecarMain {
     }
 
     private HealthServer createHealthServer() {
-        Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isCopy());
+        Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isDebugCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
                 .whyNotStart(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
                 .or(podWatch::whyNotStart);

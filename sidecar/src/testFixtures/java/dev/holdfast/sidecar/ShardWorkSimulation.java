@@ -82,7 +82,7 @@ final class ShardWorkSimulation {
     /** Starts pods with the names {@code pod-0}, {@code pod-1} and so on. */
     void start(int pods) {
         for (int i = 0; i < pods; i++) {
-            SimulatedShardPod pod = new SimulatedShardPod(nodes, "pod-" + started++, LOCK, config.shards());
+            SimulatedShardPod pod = new SimulatedShardPod(nodes, "pod-" + started++, LOCK, config.shardCount());
             pod.served.applyConfigChange(config, config);
             clients.add(new SimulatedShardClient(this, pod));
             passUpTo(Duration.ofSeconds(2));
@@ -97,13 +97,13 @@ final class ShardWorkSimulation {
     }
 
     void setHandOverTimeout(Duration timeout) {
-        configure(config(config.shards(), 0, false, Optional.of(timeout)));
+        configure(config(config.shardCount(), 0, false, Optional.of(timeout)));
     }
 
     /** Takes the operator's steps for another number of shards. */
     void resize(int shards) {
-        configure(config(config.shards(), shards, false, config.handOverTimeout()));
-        configure(config(config.shards(), shards, true, config.handOverTimeout()));
+        configure(config(config.shardCount(), shards, false, config.handOverTimeout()));
+        configure(config(config.shardCount(), shards, true, config.handOverTimeout()));
         VirtualNodes.Pauser pauser = nodes.new Pauser(LOCK.name());
         timeUntil(() -> pauser.advance(false));
         configure(config(shards, 0, false, config.handOverTimeout()));
@@ -140,7 +140,7 @@ final class ShardWorkSimulation {
                 .mapToInt(client -> (int)
                         succeededIn.values().stream().filter(client::equals).count())
                 .summaryStatistics();
-        return loads.getSum() == config.shards() && loads.getMax() - loads.getMin() <= 1;
+        return loads.getSum() == config.shardCount() && loads.getMax() - loads.getMin() <= 1;
     }
 
     void onShardArrived(SimulatedShardClient client, int shard) {

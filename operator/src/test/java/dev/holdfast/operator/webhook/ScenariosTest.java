@@ -154,9 +154,9 @@ class ScenariosTest {
                 .strip()
                 .split("\\s*,\\s*")));
         assertThat(config.locks()).extracting(lock -> lock.lock().name()).containsExactlyInAnyOrderElementsOf(names);
-        assertThat(config.pod()).isEqualTo(MountedSidecar.POD);
+        assertThat(config.podName()).isEqualTo(MountedSidecar.POD);
         int port = Map.of("taken-port", 14_040, "adjusted-sidecar", 7070).getOrDefault(scenario.toString(), 4040);
-        assertThat(config.port()).isEqualTo(port);
+        assertThat(config.apiPort()).isEqualTo(port);
         assertThat(config.healthPort()).isEqualTo(port + 1);
         assertThat(config.locks()).allSatisfy(lock -> assertHasCredentials(lock));
     }
@@ -173,7 +173,7 @@ class ScenariosTest {
                 MountedSidecar.of(copy, scenario.locks(), folder).environment());
 
         // Then
-        assertThat(config.isCopy()).isTrue();
+        assertThat(config.isDebugCopy()).isTrue();
         assertThat(config.locks()).isEmpty();
     }
 

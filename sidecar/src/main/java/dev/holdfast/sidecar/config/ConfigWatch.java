@@ -29,46 +29,46 @@ import org.slf4j.LoggerFactory;
 public final class ConfigWatch implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger("config");
-    private static final Duration PERIOD = Duration.ofSeconds(2);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
     private final Path directory;
     private final Path lockFolder;
-    private final BiConsumer<LockConfig, LockConfig> onChange;
-    private final BiConsumer<String, ResignRequest> onResign;
-    private final Consumer<Optional<Map<String, String>>> onLabels;
-    private final Map<String, LockConfig> known = new HashMap<>();
-    private final Map<String, String> annotations = new HashMap<>();
-    private final Map<Path, Version> versions = new HashMap<>();
+    private final BiConsumer<LockConfig, LockConfig> onLockConfigChanged;
+    private final BiConsumer<String, ResignRequest> onResignRequest;
+    private final Consumer<Optional<Map<String, String>>> onLabelsChanged;
+    private final Map<String, LockConfig> configByLock = new HashMap<>();
+    private final Map<String, String> resignAnnotationByLock = new HashMap<>();
+    private final Map<Path, FileVersion> lastReadVersions = new HashMap<>();
     private final Thread thread = Thread.ofVirtual().name("config-watch").unstarted(this::run);
-    private @Nullable Version folder;
-    private List<Path> files = List.of();
-    private List<String> logged = List.of();
+    private @Nullable FileVersion lockFolderVersion;
+    private List<Path> lockFiles = List.of();
+    private List<String> loggedErrors = List.of();
 
     /**
      * Creates a watch. It does not poll before {@link #start}.
      *
-     * @param onChange receives the old and the new configuration of a lock whose settings or clusters changed. It
+     * @param onLockConfigChanged receives the old and the new configuration of a lock whose settings or clusters changed. It
      *     throws an {@link IllegalArgumentException} if the new configuration is invalid
-     * @param onResign receives the name of a lock that this pod must hand over, and the request
-     * @param onLabels receives the pod's labels whenever their file has changed; empty if it has gone
+     * @param onResignRequest receives the name of a lock that this pod must hand over, and the request
+     * @param onLabelsChanged receives the pod's labels whenever their file has changed; empty if it has gone
      */
     public ConfigWatch(
             SidecarConfig config,
-            BiConsumer<LockConfig, LockConfig> onChange,
-            BiConsumer<String, ResignRequest> onResign,
-            Consumer<Optional<Map<String, String>>> onLabels) {
-        this.directory = config.directory();
+            BiConsumer<LockConfig, LockConfig> onLockConfigChanged,
+            BiConsumer<String, ResignRequest> onResignRequest,
+            Consumer<Optional<Map<String, String>>> onLabelsChanged) {
+        this.directory = config.configDirectory();
         this.lockFolder = config.lockFolder();
-        this.onChange = onChange;
-        this.onResign = onResign;
-        this.onLabels = onLabels;
-        config.locks().forEach(lock -> known.put(lock.lock().name(), lock));
+        this.onLockConfigChanged = onLockConfigChanged;
+        this.onResignRequest = onResignRequest;
+        this.onLabelsChanged = onLabelsChanged;
+        config.locks().forEach(lock -> configByLock.put(lock.lock().name(), lock));
     }
 
     /**
      * Reads the pod's labels immediately. Call it before {@link #start}. Any error in them is logged by the first poll.
      */
-    public void readFirstLabels() {
+    public void readInitialLabels() {
         readLabels(new ArrayList<>());
     }
 
@@ -84,118 +84,118 @@ public final class ConfigWatch implements AutoCloseable {
     private void run() {
         try {
             while (true) {
-                Thread.sleep(PERIOD);
-                List<String> mistakes = new ArrayList<>();
-                readLocks(mistakes);
-                readLabels(mistakes);
-                known.keySet().forEach(lock -> readAnnotation(lock, mistakes));
-                mistakes.stream()
-                        .filter(mistake -> !logged.contains(mistake))
-                        .forEach(mistake -> log.atError()
-                                .addKeyValue("reason", mistake)
+                Thread.sleep(POLL_INTERVAL);
+                List<String> errors = new ArrayList<>();
+                readLocks(errors);
+                readLabels(errors);
+                configByLock.keySet().forEach(lock -> readResignAnnotation(lock, errors));
+                errors.stream()
+                        .filter(error -> !loggedErrors.contains(error))
+                        .forEach(error -> log.atError()
+                                .addKeyValue("reason", error)
                                 .log("invalid configuration change ignored"));
-                logged = mistakes;
+                loggedErrors = errors;
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private void readLocks(List<String> mistakes) {
+    private void readLocks(List<String> errors) {
         try {
-            Version now = Version.of(lockFolder);
-            if (!now.equals(folder)) {
-                files = SidecarConfig.files(lockFolder);
-                folder = now;
+            FileVersion current = FileVersion.of(lockFolder);
+            if (!current.equals(lockFolderVersion)) {
+                lockFiles = SidecarConfig.listLockFiles(lockFolder);
+                lockFolderVersion = current;
             }
         } catch (IOException | IllegalArgumentException e) {
-            mistakes.add(lockFolder + " cannot be read: " + e.getMessage());
+            errors.add(lockFolder + " cannot be read: " + e.getMessage());
         }
         // An error in one file does not affect the others.
-        files.forEach(file -> readLock(file, mistakes));
+        lockFiles.forEach(file -> readLock(file, errors));
     }
 
-    private void readLock(Path file, List<String> mistakes) {
+    private void readLock(Path file, List<String> errors) {
         try {
             // Reads the version before the file. If the file changes in between, the next poll reads it again.
-            Version version = Version.of(file);
-            if (version.equals(versions.get(file))) {
+            FileVersion version = FileVersion.of(file);
+            if (version.equals(lastReadVersions.get(file))) {
                 return;
             }
-            LockConfig now = LockConfig.read(directory, file);
-            LockConfig before = known.get(now.lock().name());
+            LockConfig current = LockConfig.read(directory, file);
+            LockConfig before = configByLock.get(current.lock().name());
             if (before == null) {
-                mistakes.add("lock " + now.lock().name() + " is new; restart the workload's pods to use it");
-            } else if (now.mode() != before.mode() || !now.hasTheNodesOf(before)) {
-                mistakes.add("the mode or the Redis nodes of lock " + now.lock().name()
+                errors.add("lock " + current.lock().name() + " is new; restart the workload's pods to use it");
+            } else if (current.mode() != before.mode() || !current.hasSameRedisNodesAs(before)) {
+                errors.add("the mode or the Redis nodes of lock " + current.lock().name()
                         + " changed; restart the workload's pods to apply the change");
-            } else if (!now.cluster().equals(before.cluster())) {
-                mistakes.add("the name of this cluster in lock " + now.lock().name()
+            } else if (!current.cluster().equals(before.cluster())) {
+                errors.add("the name of this cluster in lock " + current.lock().name()
                         + " changed; restart the workload's pods to apply the change");
             } else {
-                if (!now.hasTheSettingsOf(before)) {
-                    onChange.accept(before, now);
-                    known.put(now.lock().name(), now);
+                if (!current.hasSameSettingsAs(before)) {
+                    onLockConfigChanged.accept(before, current);
+                    configByLock.put(current.lock().name(), current);
                 }
-                versions.put(file, version);
+                lastReadVersions.put(file, version);
             }
         } catch (IOException e) {
-            mistakes.add(file + " cannot be read: " + e);
+            errors.add(file + " cannot be read: " + e);
         } catch (RuntimeException e) {
-            mistakes.add(String.valueOf(e.getMessage()));
+            errors.add(String.valueOf(e.getMessage()));
         }
     }
 
-    private void readLabels(List<String> mistakes) {
+    private void readLabels(List<String> errors) {
         Path file = directory.resolve(SidecarFiles.LABELS);
         try {
-            Version version = Version.of(file);
-            if (!version.equals(versions.get(file))) {
-                onLabels.accept(Optional.of(PodLabels.parse(Files.readString(file))));
-                versions.put(file, version);
+            FileVersion version = FileVersion.of(file);
+            if (!version.equals(lastReadVersions.get(file))) {
+                onLabelsChanged.accept(Optional.of(PodLabels.parse(Files.readString(file))));
+                lastReadVersions.put(file, version);
             }
         } catch (NoSuchFileException _) {
-            if (versions.remove(file) != null) {
-                onLabels.accept(Optional.empty());
+            if (lastReadVersions.remove(file) != null) {
+                onLabelsChanged.accept(Optional.empty());
             }
         } catch (IOException e) {
-            mistakes.add(file + " cannot be read: " + e);
+            errors.add(file + " cannot be read: " + e);
         } catch (IllegalArgumentException e) {
-            mistakes.add(file + ": " + e.getMessage());
+            errors.add(file + ": " + e.getMessage());
         }
     }
 
-    private void readAnnotation(String lock, List<String> mistakes) {
+    private void readResignAnnotation(String lock, List<String> errors) {
         Path file = directory.resolve(SidecarFiles.resignRequest(lock));
         try {
-            Version version = Version.of(file);
-            if (version.equals(versions.get(file))) {
+            FileVersion version = FileVersion.of(file);
+            if (version.equals(lastReadVersions.get(file))) {
                 return;
             }
             String text = Files.readString(file).strip();
-            versions.put(file, version);
+            lastReadVersions.put(file, version);
             // The kubelet rewrites this file when any annotation changes, so unchanged text is not a new request.
-            if (text.equals(annotations.put(lock, text)) || text.isEmpty()) {
+            if (text.equals(resignAnnotationByLock.put(lock, text)) || text.isEmpty()) {
                 return;
             }
             ResignRequest.parse(text)
                     .ifPresentOrElse(
-                            request -> onResign.accept(lock, request),
-                            () -> mistakes.add(PodContract.resignAnnotation(lock) + " is \"" + text
+                            request -> onResignRequest.accept(lock, request),
+                            () -> errors.add(PodContract.resignAnnotation(lock) + " is \"" + text
                                     + "\"; write \"<fencing token> <pod>\""));
         } catch (NoSuchFileException _) {
             // The pod has no such files, or the sidecar runs outside a cluster.
         } catch (IOException e) {
-            mistakes.add(file + " cannot be read: " + e);
+            errors.add(file + " cannot be read: " + e);
         }
     }
 
     /** The attributes that reveal a change of a file or directory, at a much lower cost than reading its content. */
-    private record Version(@Nullable Object file, FileTime modified, long size) {
+    private record FileVersion(@Nullable Object fileKey, FileTime lastModified, long size) {
 
-        static Version of(Path path) throws IOException {
+        static FileVersion of(Path path) throws IOException {
             BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
-            return new Version(attributes.fileKey(), attributes.lastModifiedTime(), attributes.size());
+            return new FileVersion(attributes.fileKey(), attributes.lastModifiedTime(), attributes.size());
         }
     }
 }

@@ -25,10 +25,10 @@ import java.util.Optional;
  *
  * @param appHealth the health check that must succeed while this pod leads; empty for none
  * @param suspend whether the lock is paused, so that this pod does not campaign
- * @param shards the number of shards; 0 unless the mode is {@code Shards}
- * @param prefer the label sets of the preferred holders, most preferred first
- * @param nextShards the shard count of a pending resize; 0 if there is none
- * @param longestKeyLease the maximum lease duration for a key of a Mutex lock
+ * @param shardCount the number of shards; 0 unless the mode is {@code Shards}
+ * @param preferredLabels the label sets of the preferred holders, most preferred first
+ * @param pendingShardCount the shard count of a pending resize; 0 if there is none
+ * @param maxKeyLeaseDuration the maximum lease duration for a key of a Mutex lock
  * @param idleUntil what a pod must have done once to stop counting as idle; empty if no pod counts as idle
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the default
  */
@@ -38,10 +38,10 @@ public record LockConfig(
         NodeSet nodeSet,
         Optional<AppHealth> appHealth,
         boolean suspend,
-        int shards,
-        List<Map<String, String>> prefer,
-        int nextShards,
-        Duration longestKeyLease,
+        int shardCount,
+        List<Map<String, String>> preferredLabels,
+        int pendingShardCount,
+        Duration maxKeyLeaseDuration,
         Optional<LockFile.IdleUntil> idleUntil,
         Optional<Duration> handOverTimeout) {
 
@@ -61,7 +61,7 @@ public record LockConfig(
      * because each new connection rereads them. The flag {@code external} may differ, because an upgrade or rollback of
      * the operator changes it. The clusters that share the nodes may differ too.
      */
-    boolean hasTheNodesOf(LockConfig other) {
+    boolean hasSameRedisNodesAs(LockConfig other) {
         return nodeSet.name().equals(other.nodeSet.name())
                 && nodeSet.uid().equals(other.nodeSet.uid())
                 && nodeSet.nodes().equals(other.nodeSet.nodes())
@@ -76,7 +76,7 @@ public record LockConfig(
      * Whether both configurations are equal, apart from the connection to the nodes. It compares whole records, so that
      * a change of a future setting cannot be missed.
      */
-    boolean hasTheSettingsOf(LockConfig other) {
+    boolean hasSameSettingsAs(LockConfig other) {
         return sharing().equals(other.sharing())
                 && other.equals(new LockConfig(
                         mode,
@@ -84,10 +84,10 @@ public record LockConfig(
                         other.nodeSet,
                         appHealth,
                         suspend,
-                        shards,
-                        prefer,
-                        nextShards,
-                        longestKeyLease,
+                        shardCount,
+                        preferredLabels,
+                        pendingShardCount,
+                        maxKeyLeaseDuration,
                         idleUntil,
                         handOverTimeout));
     }
@@ -124,9 +124,9 @@ public record LockConfig(
                 nodes.addresses().stream().map(Endpoint::parse).toList();
         Path folder = directory.resolve(SidecarFiles.credentials(nodes.name()));
         Security security = new Security(
-                () -> credentials(folder),
+                () -> readCredentials(folder),
                 nodes.tls()
-                        ? Optional.of(() -> certificateAuthority(folder.resolve(SidecarFiles.NODE_AUTHORITY)))
+                        ? Optional.of(() -> readCertificateAuthority(folder.resolve(SidecarFiles.NODE_AUTHORITY)))
                         : Optional.empty());
         NodeSet set = new NodeSet(
                 nodes.name(),
@@ -141,7 +141,7 @@ public record LockConfig(
     }
 
     /** Reads the Redis credentials. Called for each connection, because the mounted Secret may have changed. */
-    private static Optional<Credentials> credentials(Path folder) {
+    private static Optional<Credentials> readCredentials(Path folder) {
         Path password = folder.resolve(SidecarFiles.PASSWORD);
         if (!Files.exists(password)) {
             return Optional.empty();
@@ -158,7 +158,7 @@ public record LockConfig(
     }
 
     /** Reads the CA certificate. Called for each connection, because the mounted Secret may have changed. */
-    private static byte[] certificateAuthority(Path file) {
+    private static byte[] readCertificateAuthority(Path file) {
         try {
             return Files.readAllBytes(file);
         } catch (IOException e) {

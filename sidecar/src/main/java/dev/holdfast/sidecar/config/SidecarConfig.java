@@ -20,41 +20,41 @@ import java.util.stream.Stream;
  * The configuration of one sidecar. An invalid setting causes an {@link IllegalArgumentException} that says what to
  * change.
  *
- * @param pod the name of this pod, which other pods see as the holder
+ * @param podName the name of this pod, which other pods see as the holder
  * @param podUid distinguishes this pod from another one with the same name. Outside Kubernetes, it is the pod's name
- * @param machine the name of the Kubernetes node that runs this pod; empty if unknown
- * @param port the port of the API, on 127.0.0.1
- * @param forContainers for local development, the address at which containers on the developer's computer reach the
+ * @param kubernetesNode the name of the Kubernetes node that runs this pod; empty if unknown
+ * @param apiPort the port of the API, on 127.0.0.1
+ * @param localDevAddress for local development, the address at which containers on the developer's computer reach the
  *     API; empty in a pod
  * @param healthAddress the bind address for probes and metrics. In a pod it is the wildcard address, because the
  *     kubelet connects to the pod's IP
  * @param healthPort the port for probes and metrics
- * @param start when the application may start
- * @param isCopy whether the pod has this sidecar but lacks the injection label, like a copy made by
+ * @param startMode when the application may start
+ * @param isDebugCopy whether the pod has this sidecar but lacks the injection label, like a copy made by
  *     {@code kubectl debug}. The operator does not see such a pod, so it has no {@code locks} and no {@code cluster}
- * @param directory the directory of the mounted files
+ * @param configDirectory the directory of the mounted files
  * @param lockFolder the directory of the lock files
  * @param cluster the cluster in which this process maintains the pod's conditions
- * @param state the directory of a volume private to the sidecar, in which leases are saved across restarts; empty if
+ * @param stateDirectory the directory of a volume private to the sidecar, in which leases are saved across restarts; empty if
  *     there is none
- * @param sharedMemory a directory for the same purpose that is shared with the application; empty if there is none
+ * @param sharedMemoryDirectory a directory for the same purpose that is shared with the application; empty if there is none
  */
 public record SidecarConfig(
-        String pod,
+        String podName,
         String podUid,
-        String machine,
-        int port,
-        Optional<InetAddress> forContainers,
+        String kubernetesNode,
+        int apiPort,
+        Optional<InetAddress> localDevAddress,
         String healthAddress,
         int healthPort,
         List<LockConfig> locks,
-        Start start,
-        boolean isCopy,
+        Start startMode,
+        boolean isDebugCopy,
         Cluster cluster,
-        Path directory,
+        Path configDirectory,
         Path lockFolder,
-        Optional<Path> state,
-        Optional<Path> sharedMemory) {
+        Optional<Path> stateDirectory,
+        Optional<Path> sharedMemoryDirectory) {
 
     /** Reads the configuration from the environment variables and the files that they point to. */
     public static SidecarConfig read(Map<String, String> environment) {
@@ -67,28 +67,28 @@ public record SidecarConfig(
         Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
         // Default to "true": older webhooks do not set the variable, and there is no label outside Kubernetes.
-        boolean isCopy =
+        boolean isDebugCopy =
                 !environment.getOrDefault(SidecarVariables.INJECT_LABEL, "true").equals("true");
-        List<LockConfig> locks = isCopy ? List.of() : locks(directory, lockFolder);
+        List<LockConfig> locks = isDebugCopy ? List.of() : locks(directory, lockFolder);
         return new SidecarConfig(
                 pod,
                 environment.getOrDefault(SidecarVariables.POD_UID, pod),
                 environment.getOrDefault(SidecarVariables.MACHINE, ""),
                 port,
-                forContainers(environment),
+                localDevAddress(environment),
                 environment.getOrDefault(SidecarVariables.HEALTH_ADDRESS, "0.0.0.0"),
                 healthPort,
                 locks,
                 start(environment, locks),
-                isCopy,
-                isCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
+                isDebugCopy,
+                isDebugCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
                 lockFolder,
-                path(environment, SidecarVariables.STATE),
-                path(environment, SidecarVariables.SHARED_MEMORY));
+                readOptionalPath(environment, SidecarVariables.STATE),
+                readOptionalPath(environment, SidecarVariables.SHARED_MEMORY));
     }
 
-    private static Optional<Path> path(Map<String, String> environment, String name) {
+    private static Optional<Path> readOptionalPath(Map<String, String> environment, String name) {
         return Optional.ofNullable(environment.get(name))
                 .filter(path -> !path.isEmpty())
                 .map(Path::of);
@@ -97,7 +97,7 @@ public record SidecarConfig(
     /** The address that the API binds first at startup. This reads no file, so it is fast. */
     public static InetSocketAddress apiAddress(Map<String, String> environment) {
         int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
-        return new InetSocketAddress(forContainers(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
+        return new InetSocketAddress(localDevAddress(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
     }
 
     /**
@@ -116,7 +116,7 @@ public record SidecarConfig(
      * Reads the API's bind address for local development. It is rejected inside a pod, because the API has no
      * authentication and must not be exposed to other pods.
      */
-    private static Optional<InetAddress> forContainers(Map<String, String> environment) {
+    private static Optional<InetAddress> localDevAddress(Map<String, String> environment) {
         String name = SidecarVariables.LOCAL_ADDRESS;
         String text = environment.getOrDefault(name, "");
         if (text.isEmpty()) {
@@ -166,8 +166,8 @@ public record SidecarConfig(
         return start;
     }
 
-    private static int port(Map<String, String> environment, String name, int otherwise) {
-        String text = environment.getOrDefault(name, Integer.toString(otherwise));
+    private static int port(Map<String, String> environment, String name, int defaultPort) {
+        String text = environment.getOrDefault(name, Integer.toString(defaultPort));
         if (text.matches("\\d{1,5}") && Integer.parseInt(text) > 0 && Integer.parseInt(text) < 65_536) {
             return Integer.parseInt(text);
         }
@@ -175,13 +175,13 @@ public record SidecarConfig(
     }
 
     private static List<LockConfig> locks(Path directory, Path folder) {
-        return files(folder).stream()
+        return listLockFiles(folder).stream()
                 .map(file -> LockConfig.read(directory, file))
                 .toList();
     }
 
     /** Lists the lock files in a directory, sorted by name. */
-    static List<Path> files(Path folder) {
+    static List<Path> listLockFiles(Path folder) {
         List<Path> files;
         try (Stream<Path> found = Files.list(folder)) {
             files = found.filter(file -> file.toString().endsWith(LockFile.SUFFIX))
@@ -205,10 +205,10 @@ public record SidecarConfig(
          *
          * @param uid distinguishes this pod from another one with the same name
          * @param apiHost the name or address of the API server
-         * @param token the file with the service account's token, which is rotated while the process runs
-         * @param authority the file with the API server's CA, as PEM
+         * @param tokenFile the file with the service account's token, which is rotated while the process runs
+         * @param caFile the file with the API server's CA, as PEM
          */
-        record Pod(String namespace, String name, String uid, String apiHost, int apiPort, Path token, Path authority)
+        record Pod(String namespace, String name, String uid, String apiHost, int apiPort, Path tokenFile, Path caFile)
                 implements Cluster {}
 
         /** No cluster, for example on a laptop, or no access to its API server. */

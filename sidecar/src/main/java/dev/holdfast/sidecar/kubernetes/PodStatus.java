@@ -129,7 +129,7 @@ final class PodStatus {
      * every hour, and the CA may change too.
      */
     private Future<HttpClientRequest> open() {
-        return Future.join(read(pod.token()), read(pod.authority())).compose(files -> {
+        return Future.join(read(pod.tokenFile()), read(pod.caFile())).compose(files -> {
             Buffer token = files.resultAt(0);
             Buffer authority = files.resultAt(1);
             ClientSSLOptions tls = new ClientSSLOptions()

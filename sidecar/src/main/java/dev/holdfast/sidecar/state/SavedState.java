@@ -36,9 +36,9 @@ public final class SavedState {
 
     /** Opens the lease file. If no directory is configured or it is unusable, this logs why, and nothing is saved. */
     public SavedState(SidecarConfig config, Clock wallClock) {
-        this.volume = config.state();
+        this.volume = config.stateDirectory();
         // Prefer the volume: older images support only that, and must find the leases there after an in-place rollback.
-        this.shared = config.sharedMemory()
+        this.shared = config.sharedMemoryDirectory()
                 .filter(_ -> volume.isEmpty())
                 .map(directory -> new SharedMemory(directory, config.podUid()));
         if (volume.isEmpty() && shared.isEmpty()) {

@@ -41,7 +41,7 @@ class ConfigWatchTest {
                 SidecarConfig.read(Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1"));
 
         try (ConfigWatch watch = new ConfigWatch(config, (_, now) -> changes.add(now), (_, _) -> {}, labels::add)) {
-            watch.readFirstLabels();
+            watch.readInitialLabels();
             assertThat(labels.remove()).hasValue(Map.of("size", "small"));
             write("jobs", "\"mode\":\"Shards\",\"shards\":16,\"leaseDuration\":\"20s\"");
             write("payments", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"prefer\":[{\"size\":\"large\"}]");
@@ -52,9 +52,9 @@ class ConfigWatchTest {
             // A poll reads the locks before the labels.
             assertThat(labels.take()).hasValue(Map.of("size", "large", "zone", "a"));
             assertThat(changes)
-                    .extracting(LockConfig::prefer)
+                    .extracting(LockConfig::preferredLabels)
                     .containsExactly(List.of(), List.of(Map.of("size", "large")), List.of());
-            assertThat(changes).extracting(LockConfig::shards).containsExactly(16, 0, 0);
+            assertThat(changes).extracting(LockConfig::shardCount).containsExactly(16, 0, 0);
             assertThat(List.copyOf(changes).getLast().handOverTimeout()).hasValue(Duration.ofMinutes(5));
         }
     }

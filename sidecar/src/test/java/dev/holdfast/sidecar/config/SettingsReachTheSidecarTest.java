@@ -74,14 +74,14 @@ class SettingsReachTheSidecarTest {
     void eachSettingCountsAsAChangeWhileThePodRuns() throws Exception {
         Path directory = Path.of("/etc/holdfast");
         LockConfig before = LockConfig.of(directory, ONE);
-        assertThat(LockConfig.of(directory, ONE).hasTheSettingsOf(before)).isTrue();
+        assertThat(LockConfig.of(directory, ONE).hasSameSettingsAs(before)).isTrue();
 
         Map<String, Record> changed = changes(ONE, OTHER);
         changed.keySet().removeIf(setting -> setting.equals("namespace") || setting.startsWith("nodeSet."));
 
         assertThat(changed).containsKeys("handOverTimeout", "idleUntil");
         changed.forEach((setting, file) -> assertThat(
-                        LockConfig.of(directory, (LockFile) file).hasTheSettingsOf(before))
+                        LockConfig.of(directory, (LockFile) file).hasSameSettingsAs(before))
                 .as(setting)
                 .isFalse());
     }

@@ -42,7 +42,7 @@ class SidecarConfigTest {
         Files.writeString(credentials.resolve("password"), "s3cret\n");
         SidecarConfig config = read(LOCK);
         LockConfig lock = config.locks().get(0);
-        assertThat(config.port()).isEqualTo(4040);
+        assertThat(config.apiPort()).isEqualTo(4040);
         assertThat(config.healthPort()).isEqualTo(4041);
         assertThat(lock.lock().name()).isEqualTo("payments");
         assertThat(lock.lock().leaseDuration()).isEqualTo(Duration.ofSeconds(10));
@@ -65,7 +65,7 @@ class SidecarConfigTest {
         assertThat(read(LOCK.replace("\"Leader\"", "\"Shards\",\"shards\":16"))
                         .locks()
                         .getFirst()
-                        .shards())
+                        .shardCount())
                 .isEqualTo(16);
         Map<String, String> environment =
                 Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1", "HOLDFAST_START", "WhenHeld");
@@ -113,7 +113,7 @@ class SidecarConfigTest {
 
         assertThat(released.nodeSet().external()).isFalse();
         assertThat(external.nodeSet().external()).isTrue();
-        assertThat(external.hasTheNodesOf(released)).isTrue();
+        assertThat(external.hasSameRedisNodesAs(released)).isTrue();
     }
 
     @Test
@@ -184,10 +184,10 @@ class SidecarConfigTest {
 
     @Test
     void onlyASidecarOutsideAPodAdmitsOtherContainers() throws Exception {
-        assertThat(read(LOCK).forContainers()).isEmpty();
+        assertThat(read(LOCK).localDevAddress()).isEmpty();
         Map<String, String> environment = new HashMap<>(Map.of(
                 "HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "p", "HOLDFAST_LOCAL_ADDRESS", "127.0.0.2"));
-        assertThat(SidecarConfig.read(environment).forContainers()).hasValue(InetAddress.ofLiteral("127.0.0.2"));
+        assertThat(SidecarConfig.read(environment).localDevAddress()).hasValue(InetAddress.ofLiteral("127.0.0.2"));
         environment.put("HOLDFAST_LOCAL_ADDRESS", "docker0");
         assertThatThrownBy(() -> SidecarConfig.read(environment)).hasMessageContaining("set an IP address");
         environment.putAll(Map.of("HOLDFAST_LOCAL_ADDRESS", "127.0.0.2", "KUBERNETES_SERVICE_HOST", "127.0.0.1"));
@@ -200,15 +200,15 @@ class SidecarConfigTest {
         Map<String, String> environment =
                 Map.of("HOLDFAST_POD", "check", "HOLDFAST_INJECT_LABEL", "false", "HOLDFAST_START", "Immediately");
 
-        assertThat(SidecarConfig.read(environment).start()).isEqualTo(Start.Immediately);
+        assertThat(SidecarConfig.read(environment).startMode()).isEqualTo(Start.Immediately);
     }
 
     @Test
     void applicationWaitsForNoLockByDefault() throws Exception {
-        assertThat(read(LOCK).start()).isEqualTo(Start.Always);
+        assertThat(read(LOCK).startMode()).isEqualTo(Start.Always);
         Map<String, String> environment = new HashMap<>(
                 Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1", "HOLDFAST_START", "WhenHeld"));
-        assertThat(SidecarConfig.read(environment).start()).isEqualTo(Start.WhenHeld);
+        assertThat(SidecarConfig.read(environment).startMode()).isEqualTo(Start.WhenHeld);
         environment.put("HOLDFAST_START", "whenheld");
         assertThatThrownBy(() -> SidecarConfig.read(environment))
                 .hasMessage("HOLDFAST_START is \"whenheld\"; set Always or WhenHeld");

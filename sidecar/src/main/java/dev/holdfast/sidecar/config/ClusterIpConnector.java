@@ -19,22 +19,22 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** Connects to the operator's Redis nodes through their ClusterIP Services, which also works while DNS is down. */
-public final class ClusterIps {
+public final class ClusterIpConnector {
 
-    private ClusterIps() {}
+    private ClusterIpConnector() {}
 
     /**
      * Creates the engine for a node set, without starting it. Its connections use the ClusterIPs that the lock files
      * contain at the time of connecting.
      */
-    public static Redlock open(
+    public static Redlock openEngine(
             NodeSet set, Path lockFolder, String pod, Environment environment, RedlockObserver observer) {
-        Function<String, Optional<InetAddress>> known =
-                set.external() ? _ -> Optional.empty() : host -> read(lockFolder, set.uid(), host);
-        return withFallbacks(set).open(Optional.of(new NodeResolver(known)), pod, environment, observer);
+        Function<String, Optional<InetAddress>> clusterIpLookup =
+                set.external() ? _ -> Optional.empty() : host -> lookUpClusterIp(lockFolder, set.uid(), host);
+        return withClusterIpFallbacks(set).open(Optional.of(new NodeResolver(clusterIpLookup)), pod, environment, observer);
     }
 
-    private static NodeSet withFallbacks(NodeSet set) {
+    private static NodeSet withClusterIpFallbacks(NodeSet set) {
         List<Endpoint> nodes = set.nodes().stream()
                 .map(node -> set.external() ? node : node.withFallback(PodContract::clusterIpHost))
                 .toList();
@@ -54,9 +54,9 @@ public final class ClusterIps {
      * Looks up a host's ClusterIP in the lock files. Files with another node set uid are skipped, because their
      * addresses belong to other Redis nodes even if the host names are the same.
      */
-    private static Optional<InetAddress> read(Path lockFolder, String uid, String host) {
+    private static Optional<InetAddress> lookUpClusterIp(Path lockFolder, String uid, String host) {
         try {
-            for (Path file : SidecarConfig.files(lockFolder)) {
+            for (Path file : SidecarConfig.listLockFiles(lockFolder)) {
                 LockFile.Nodes nodes = LockFile.ofJson(new JsonObject(Files.readString(file)).getMap())
                         .nodeSet();
                 String ip = nodes.clusterIps().get(host);
