@@ -71,7 +71,7 @@ final class ClientConnection extends LimitedConnection {
         tls.setHandshakeTimeoutMillis(0); // The server enforces its own deadline.
         tls.handshakeFuture().addListener(_ -> {
             inHandshake = false;
-            beginStep();
+            beginPhase();
         });
         channel().pipeline().addFirst(tls);
     }
@@ -82,7 +82,7 @@ final class ClientConnection extends LimitedConnection {
 
     /** Whether a TLS handshake or a request has begun to arrive, and is not complete. */
     boolean isReceiving() {
-        return inHandshake || isInRequest();
+        return inHandshake || isReceivingRequest();
     }
 
     /**
@@ -98,28 +98,28 @@ final class ClientConnection extends LimitedConnection {
     }
 
     @Override
-    public boolean isUnfinished() {
-        return !isBusy() && (isReceiving() || pendingExchange != null || unreadBytes() > 0);
+    public boolean isSubjectToRequestTimeout() {
+        return !isBusy() && (isReceiving() || pendingExchange != null || unreadResponseBytes() > 0);
     }
 
     @Override
     protected boolean awaitsResponse() {
-        return pendingExchange != null && !isInRequest();
+        return pendingExchange != null && !isReceivingRequest();
     }
 
     /** Returns the size of the buffered request body, plus the response bytes that the client has not read. */
     @Override
-    public long bytes() {
-        return unreadBytes() + (pendingExchange == null ? 0 : pendingExchange.bufferedBytes());
+    public long bufferedBytes() {
+        return unreadResponseBytes() + (pendingExchange == null ? 0 : pendingExchange.bufferedBytes());
     }
 
     Exchange beginExchange(HttpServerRequest request) {
         assert Context.isOnEventLoopThread();
-        Exchange exchange = new Exchange(request, peer, this::changed);
+        Exchange exchange = new Exchange(request, peer, this::notifyLimiter);
         pendingExchange = exchange;
         request.response().endHandler(_ -> {
             pendingExchange = null;
-            responded();
+            onResponseWritten();
         });
         return exchange;
     }
@@ -156,7 +156,7 @@ final class ClientConnection extends LimitedConnection {
 
     @Override
     public void channelInactive(ChannelHandlerContext context) throws Exception {
-        takeNoMore();
+        closeAfterResponse();
         if (pendingExchange != null) {
             pendingExchange.finish();
         }

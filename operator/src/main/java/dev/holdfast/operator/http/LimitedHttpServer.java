@@ -85,7 +85,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
      */
     private HttpServer createServer(Vertx vertx, Consumer<Exchange> handler) {
         return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
-            ClientConnection connection = use(request.connection());
+            ClientConnection connection = touch(request.connection());
             if (connection != null) {
                 handler.accept(connection.beginExchange(request));
             }
@@ -98,24 +98,24 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     }
 
     @Override
-    protected void freeConnection(List<ClientConnection> candidates) {
+    protected void evictConnection(List<ClientConnection> candidates) {
         warnRateLimited("too many connections");
         chooseConnectionToEvict(candidates, _ -> 1)
-                .close(503, "more than " + limits.connections() + " connections are open; try again");
+                .close(503, "more than " + limits.maxConnections() + " connections are open; try again");
     }
 
     @Override
-    protected ClientConnection freeBytes(SequencedCollection<ClientConnection> candidates) {
+    protected ClientConnection evictBufferedBytes(SequencedCollection<ClientConnection> candidates) {
         warnRateLimited("too many bytes under way");
-        ClientConnection chosen = chooseConnectionToEvict(candidates, ClientConnection::bytes);
-        chosen.freeBufferedBytes(503, "requests of more than " + limits.bytes() + " bytes are under way; try again");
+        ClientConnection chosen = chooseConnectionToEvict(candidates, ClientConnection::bufferedBytes);
+        chosen.freeBufferedBytes(503, "requests of more than " + limits.maxBufferedBytes() + " bytes are under way; try again");
         return chosen;
     }
 
     @Override
-    protected void timeOut(ClientConnection connection) {
+    protected void closeOnTimeout(ClientConnection connection) {
         Duration allowed = limits.requestTimeout();
-        if (connection.isUnfinished()) {
+        if (connection.isSubjectToRequestTimeout()) {
             warnRateLimited("a request took too long");
         }
         if (connection.isReceiving() && !connection.hadReadBacklogWithin(allowed.dividedBy(2))) {
@@ -131,23 +131,23 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         long now = System.nanoTime();
         Map<InetAddress, Long> usageByPeer = new HashMap<>();
         for (ClientConnection connection : candidates) {
-            int weight = connection.age(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
+            int weight = connection.phaseAgeNanos(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
             usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
         }
         InetAddress heaviestPeer =
                 Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue()).getKey();
         return candidates.stream()
                 .filter(connection -> connection.peer().equals(heaviestPeer))
-                .max(Comparator.comparingLong(connection -> connection.age(now)))
+                .max(Comparator.comparingLong(connection -> connection.phaseAgeNanos(now)))
                 .orElseThrow();
     }
 
     private void warnRateLimited(String reason) {
-        if (!open().isEmpty() && mayWarn()) {
+        if (!openConnections().isEmpty() && tryAcquireWarningPermit()) {
             log.atWarn()
                     .addKeyValue("port", name)
                     .addKeyValue("reason", reason)
-                    .addKeyValue("busiestPeer", chooseConnectionToEvict(open(), _ -> 1).peer().getHostAddress())
+                    .addKeyValue("busiestPeer", chooseConnectionToEvict(openConnections(), _ -> 1).peer().getHostAddress())
                     .log("requests are refused; this is logged at most once a minute");
         }
     }

@@ -30,25 +30,25 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
      * The number of periodic checks after which a timeout expires. Timeouts count checks instead of elapsed time, so
      * that a pause of this process does not count against its clients.
      */
-    private static final int CHECKS = 12;
+    private static final int CHECKS_PER_TIMEOUT = 12;
 
-    private static final Duration WARN_EVERY = Duration.ofMinutes(1);
+    private static final Duration MIN_WARNING_INTERVAL = Duration.ofMinutes(1);
 
     protected final ConnectionLimits limits;
 
     private final Vertx vertx;
 
     /** The open connections, least recently used first. */
-    private final Map<HttpConnection, C> open = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<HttpConnection, C> openConnections = new LinkedHashMap<>(16, 0.75f, true);
 
     /** The buffered bytes of each connection that has any, in the order in which they began buffering. */
-    private final SequencedMap<C, Long> keeping = new LinkedHashMap<>();
+    private final SequencedMap<C, Long> bufferedBytesByConnection = new LinkedHashMap<>();
 
-    private long keptBytes;
-    private boolean checksIdle;
-    private boolean checksUnfinished;
-    private boolean freesBytes;
-    private long quietUntil = System.nanoTime();
+    private long totalBufferedBytes;
+    private boolean isIdleTimerRunning;
+    private boolean isRequestTimerRunning;
+    private boolean isEvicting;
+    private long nextWarningAtNanos = System.nanoTime();
 
     protected ConnectionLimiter(Vertx vertx, ConnectionLimits limits) {
         this.vertx = vertx;
@@ -74,35 +74,35 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
      * Closes one of the candidates, because the connection limit is exceeded. None of them is busy, and the least
      * recently used one comes first.
      */
-    protected abstract void freeConnection(List<C> candidates);
+    protected abstract void evictConnection(List<C> candidates);
 
     /**
      * Frees the buffered bytes of one of the candidates, because the memory limit is exceeded, and returns that
      * candidate. The one that has been buffering for longest comes first.
      */
-    protected abstract C freeBytes(SequencedCollection<C> candidates);
+    protected abstract C evictBufferedBytes(SequencedCollection<C> candidates);
 
     /** Closes a connection that has reached the idle timeout or the request timeout. */
-    protected abstract void timeOut(C connection);
+    protected abstract void closeOnTimeout(C connection);
 
     /** Looks up a connection, and marks it as the most recently used. Returns null if it has just been closed. */
-    protected final @Nullable C use(HttpConnection http) {
-        return open.get(http);
+    protected final @Nullable C touch(HttpConnection http) {
+        return openConnections.get(http);
     }
 
-    protected final Collection<C> open() {
-        return open.values();
+    protected final Collection<C> openConnections() {
+        return openConnections.values();
     }
 
     /**
      * Rate-limits warnings: returns true at most once a minute, so that a flood of connections does not fill the log.
      */
-    protected final boolean mayWarn() {
+    protected final boolean tryAcquireWarningPermit() {
         long now = System.nanoTime();
-        if (now - quietUntil < 0) {
+        if (now - nextWarningAtNanos < 0) {
             return false;
         }
-        quietUntil = now + WARN_EVERY.toNanos();
+        nextWarningAtNanos = now + MIN_WARNING_INTERVAL.toNanos();
         return true;
     }
 
@@ -110,75 +110,75 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     public final void handle(HttpConnection http) {
         assert Context.isOnEventLoopThread();
         C connection = accept(http);
-        open.put(http, connection);
+        openConnections.put(http, connection);
         connection.attach(() -> onChange(connection));
-        if (!checksIdle) {
-            checksIdle = true;
-            vertx.setPeriodic(limits.idleTimeout().dividedBy(CHECKS).toMillis(), _ -> checkIdle());
+        if (!isIdleTimerRunning) {
+            isIdleTimerRunning = true;
+            vertx.setPeriodic(limits.idleTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), _ -> checkIdleTimeouts());
         }
         Channel listener = connection.channel().parent();
-        if (listener.pipeline().get(AcceptPace.class) == null) {
-            listener.pipeline().addFirst(new AcceptPace(connection.channel().eventLoop()));
+        if (listener.pipeline().get(AcceptThrottle.class) == null) {
+            listener.pipeline().addFirst(new AcceptThrottle(connection.channel().eventLoop()));
         }
         onChange(connection);
-        if (open.size() > limits.connections()) {
+        if (openConnections.size() > limits.maxConnections()) {
             // The list is never empty, because the new connection is not busy.
-            freeConnection(open.values().stream().filter(it -> !it.isBusy()).toList());
+            evictConnection(openConnections.values().stream().filter(it -> !it.isBusy()).toList());
         }
     }
 
     private void onChange(C connection) {
         assert Context.isOnEventLoopThread();
-        if (connection.isDropped()) {
-            open.remove(connection.http());
-        } else if (!checksUnfinished && connection.isUnfinished()) {
-            checksUnfinished = true;
-            vertx.setPeriodic(limits.requestTimeout().dividedBy(CHECKS).toMillis(), this::checkUnfinished);
+        if (connection.isClosed()) {
+            openConnections.remove(connection.http());
+        } else if (!isRequestTimerRunning && connection.isSubjectToRequestTimeout()) {
+            isRequestTimerRunning = true;
+            vertx.setPeriodic(limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
-        if (count(connection) > 0 && keptBytes > limits.bytes() && !freesBytes) {
-            freesBytes = true;
+        if (updateBufferedBytes(connection) > 0 && totalBufferedBytes > limits.maxBufferedBytes() && !isEvicting) {
+            isEvicting = true;
             try {
-                keepWithinBytes();
+                enforceMemoryLimit();
             } finally {
-                freesBytes = false;
+                isEvicting = false;
             }
         }
     }
 
-    private void keepWithinBytes() {
+    private void enforceMemoryLimit() {
         // Recount first, because no event reports that a client has read part of its responses.
-        List.copyOf(keeping.keySet()).forEach(this::count);
+        List.copyOf(bufferedBytesByConnection.keySet()).forEach(this::updateBufferedBytes);
         // Never evict the last connection, so that a response of any size can be delivered.
-        while (keptBytes > limits.bytes() && keeping.size() > 1) {
-            count(freeBytes(keeping.sequencedKeySet()));
+        while (totalBufferedBytes > limits.maxBufferedBytes() && bufferedBytesByConnection.size() > 1) {
+            updateBufferedBytes(evictBufferedBytes(bufferedBytesByConnection.sequencedKeySet()));
         }
     }
 
     /** Updates the accounting of a connection's buffered bytes, and returns their number. */
-    private long count(C connection) {
-        long bytes = connection.isDropped() ? 0 : connection.bytes();
-        if (bytes > 0 || !keeping.isEmpty()) {
-            @Nullable Long before = bytes > 0 ? keeping.put(connection, bytes) : keeping.remove(connection);
-            keptBytes += bytes - (before == null ? 0 : before);
+    private long updateBufferedBytes(C connection) {
+        long bytes = connection.isClosed() ? 0 : connection.bufferedBytes();
+        if (bytes > 0 || !bufferedBytesByConnection.isEmpty()) {
+            @Nullable Long before = bytes > 0 ? bufferedBytesByConnection.put(connection, bytes) : bufferedBytesByConnection.remove(connection);
+            totalBufferedBytes += bytes - (before == null ? 0 : before);
         }
         return bytes;
     }
 
-    private void checkUnfinished(long timer) {
+    private void checkRequestTimeouts(long timer) {
         List<C> unfinished =
-                open.values().stream().filter(LimitedConnection::isUnfinished).toList();
-        unfinished.stream().filter(it -> it.unfinishedChecks++ >= CHECKS).forEach(this::timeOut);
+                openConnections.values().stream().filter(LimitedConnection::isSubjectToRequestTimeout).toList();
+        unfinished.stream().filter(it -> it.requestTimeoutCheckCount++ >= CHECKS_PER_TIMEOUT).forEach(this::closeOnTimeout);
         if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
-            checksUnfinished = false;
+            isRequestTimerRunning = false;
             vertx.cancelTimer(timer);
         }
     }
 
-    private void checkIdle() {
-        List.copyOf(open.values()).stream()
-                .filter(it -> !it.isBusy() && it.idleChecks++ >= CHECKS)
-                .forEach(this::timeOut);
+    private void checkIdleTimeouts() {
+        List.copyOf(openConnections.values()).stream()
+                .filter(it -> !it.isBusy() && it.idleCheckCount++ >= CHECKS_PER_TIMEOUT)
+                .forEach(this::closeOnTimeout);
     }
 
     /**
@@ -186,22 +186,22 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
      * registers them. Vert.x accepts on another thread, so connections would otherwise pile up in memory while the
      * event loop is busy.
      */
-    private static final class AcceptPace extends ChannelInboundHandlerAdapter {
-        private static final int AT_A_TIME = 32;
+    private static final class AcceptThrottle extends ChannelInboundHandlerAdapter {
+        private static final int ACCEPT_BATCH_SIZE = 32;
 
-        private final EventLoop counting;
-        private int accepted;
+        private final EventLoop serverEventLoop;
+        private int acceptedCount;
 
-        AcceptPace(EventLoop counting) {
-            this.counting = counting;
+        AcceptThrottle(EventLoop serverEventLoop) {
+            this.serverEventLoop = serverEventLoop;
         }
 
         @Override
         public void channelRead(ChannelHandlerContext listener, Object connection) {
             listener.fireChannelRead(connection);
-            if (++accepted % AT_A_TIME == 0) {
+            if (++acceptedCount % ACCEPT_BATCH_SIZE == 0) {
                 listener.channel().config().setAutoRead(false);
-                counting.execute(() -> listener.channel().config().setAutoRead(true));
+                serverEventLoop.execute(() -> listener.channel().config().setAutoRead(true));
             }
         }
     }

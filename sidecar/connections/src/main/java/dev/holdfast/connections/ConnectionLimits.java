@@ -5,10 +5,10 @@ import java.time.Duration;
 /**
  * The resource limits for all clients of one server together. A timeout may fire up to a twelfth of its duration late.
  *
- * @param connections the maximum number of connections, including those in a TLS handshake
- * @param bytes the maximum memory for incomplete requests and unread responses
+ * @param maxConnections the maximum number of connections, including those in a TLS handshake
+ * @param maxBufferedBytes the maximum memory for incomplete requests and unread responses
  * @param idleTimeout how long a connection may stay idle after its last response
  * @param requestTimeout how long each phase may last in which a connection is
- *     {@linkplain LimitedConnection#isUnfinished unfinished}
+ *     {@linkplain LimitedConnection#isSubjectToRequestTimeout unfinished}
  */
-public record ConnectionLimits(int connections, long bytes, Duration idleTimeout, Duration requestTimeout) {}
+public record ConnectionLimits(int maxConnections, long maxBufferedBytes, Duration idleTimeout, Duration requestTimeout) {}

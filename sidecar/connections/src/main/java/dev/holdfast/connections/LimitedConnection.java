@@ -25,39 +25,39 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class LimitedConnection extends ByteToMessageDecoder {
 
-    private static final int READS_AT_A_TIME = 16;
+    private static final int MAX_READS_PER_WAKEUP = 16;
 
     /** The number of the limiter's idle checks since the last response. */
-    int idleChecks;
+    int idleCheckCount;
 
     /** The number of the limiter's request timeout checks that have found the connection in its current phase. */
-    int unfinishedChecks;
+    int requestTimeoutCheckCount;
 
     private final HttpConnection http;
     private final Channel channel;
     private final DecoderLimits decoderLimits;
     private Runnable onChange = () -> {};
-    private @Nullable Parser parser;
-    private long stepStart = System.nanoTime();
-    private boolean takesRequests = true;
-    private boolean isDropped;
-    private boolean inRead;
-    private boolean inRequest;
-    private boolean holdsBack;
+    private @Nullable RequestParser parser;
+    private long phaseStartNanos = System.nanoTime();
+    private boolean acceptsRequests = true;
+    private boolean isClosed;
+    private boolean isReading;
+    private boolean isReceivingRequest;
+    private boolean isDecodingPaused;
     private long requestBytes;
-    private int requestHeaders;
+    private int requestHeaderCount;
 
     /**
      * The limits with which a server reads and decodes requests. Sizes are in bytes.
      *
-     * @param readSize the buffer size of one read. An incomplete line or TLS record retains that whole buffer
-     * @param lineSize the maximum size of the request line
-     * @param headersSize the maximum size of all headers together
-     * @param headers the maximum number of headers
-     * @param pipelining whether a request that arrives before the previous response waits in the kernel's buffer.
+     * @param readBufferBytes the buffer size of one read. An incomplete line or TLS record retains that whole buffer
+     * @param maxRequestLineBytes the maximum size of the request line
+     * @param maxHeaderBytes the maximum size of all headers together
+     * @param maxHeaderCount the maximum number of headers
+     * @param allowsPipelining whether a request that arrives before the previous response waits in the kernel's buffer.
      *     Otherwise the connection is closed after that response
      */
-    public record DecoderLimits(int readSize, int lineSize, int headersSize, int headers, boolean pipelining) {}
+    public record DecoderLimits(int readBufferBytes, int maxRequestLineBytes, int maxHeaderBytes, int maxHeaderCount, boolean allowsPipelining) {}
 
     protected LimitedConnection(HttpConnection http, DecoderLimits decoderLimits) {
         this.http = http;
@@ -71,15 +71,15 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     /**
      * Whether the request timeout currently applies to this connection, for example because a request is incomplete.
      */
-    public abstract boolean isUnfinished();
+    public abstract boolean isSubjectToRequestTimeout();
 
     /**
-     * Estimates the memory that the server holds for this connection, in bytes. Call {@link #changed} when it grows.
+     * Estimates the memory that the server holds for this connection, in bytes. Call {@link #notifyLimiter} when it grows.
      */
-    public abstract long bytes();
+    public abstract long bufferedBytes();
 
     /**
-     * Whether a response is outstanding, so that further input must not be decoded until {@link #responded} is called.
+     * Whether a response is outstanding, so that further input must not be decoded until {@link #onResponseWritten} is called.
      */
     protected abstract boolean awaitsResponse();
 
@@ -88,9 +88,9 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         onChange = observer;
         channel.config()
                 .setRecvByteBufAllocator(
-                        new FixedRecvByteBufAllocator(decoderLimits.readSize()).maxMessagesPerRead(READS_AT_A_TIME));
+                        new FixedRecvByteBufAllocator(decoderLimits.readBufferBytes()).maxMessagesPerRead(MAX_READS_PER_WAKEUP));
         channel.pipeline().replace(HttpRequestDecoder.class, "httpDecoder", this);
-        http.closeHandler(_ -> drop());
+        http.closeHandler(_ -> markClosed());
     }
 
     public final HttpConnection http() {
@@ -102,8 +102,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /** Whether a request has been received only in part. */
-    protected final boolean isInRequest() {
-        return inRequest;
+    protected final boolean isReceivingRequest() {
+        return isReceivingRequest;
     }
 
     /** The number of bytes of the current request that have been decoded so far. */
@@ -111,15 +111,15 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         return requestBytes;
     }
 
-    protected final int requestHeaders() {
-        return requestHeaders;
+    protected final int requestHeaderCount() {
+        return requestHeaderCount;
     }
 
     /**
      * The number of response bytes that are queued because the client has not read them, excluding the kernel's
      * buffers.
      */
-    protected final long unreadBytes() {
+    protected final long unreadResponseBytes() {
         ChannelOutboundBuffer written = channel.unsafe().outboundBuffer();
         return written == null ? 0 : written.totalPendingWriteBytes();
     }
@@ -128,50 +128,50 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * Returns the nanoseconds since the current phase began. The phases are receiving a request, waiting for its
      * response, and the time after the response.
      */
-    public final long age(long now) {
-        return now - stepStart;
+    public final long phaseAgeNanos(long now) {
+        return now - phaseStartNanos;
     }
 
     /** Starts a new phase, which restarts the request timeout. */
-    protected final void beginStep() {
-        stepStart = System.nanoTime();
-        unfinishedChecks = 0;
+    protected final void beginPhase() {
+        phaseStartNanos = System.nanoTime();
+        requestTimeoutCheckCount = 0;
     }
 
-    protected final void changed() {
+    protected final void notifyLimiter() {
         onChange.run();
     }
 
     /** Discards all further requests, and closes the connection after the response to the current one. */
-    public final void takeNoMore() {
-        takesRequests = false;
+    public final void closeAfterResponse() {
+        acceptsRequests = false;
     }
 
     /** Resets the timeouts and resumes decoding. Call it when a response has been written. */
-    protected final void responded() {
+    protected final void onResponseWritten() {
         assert Context.isOnEventLoopThread();
-        idleChecks = 0;
-        if (!inRequest) {
-            beginStep();
+        idleCheckCount = 0;
+        if (!isReceivingRequest) {
+            beginPhase();
         }
-        if (!takesRequests) {
+        if (!acceptsRequests) {
             http.close(); // Vert.x sends the queued response first.
         }
-        resumeSoon();
-        if (!inRead) {
-            changed();
+        scheduleResumeDecoding();
+        if (!isReading) {
+            notifyLimiter();
         }
     }
 
     /**
      * Closes the connection immediately, even if the client is not reading.
      *
-     * @param refusal writes an error response if a request is still pending
+     * @param sendErrorResponse writes an error response if a request is still pending
      */
-    protected final void close(Runnable refusal) {
+    protected final void close(Runnable sendErrorResponse) {
         assert Context.isOnEventLoopThread();
-        drop();
-        refusal.run();
+        markClosed();
+        sendErrorResponse.run();
         channel.flush();
         closeChannel();
     }
@@ -184,34 +184,34 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * Marks the connection as closed, and frees any incomplete request immediately. Netty would retain a closed
      * connection until it has read from all others.
      */
-    private void drop() {
-        isDropped = true;
-        takesRequests = false;
+    private void markClosed() {
+        isClosed = true;
+        acceptsRequests = false;
         parser = null;
-        changed();
+        notifyLimiter();
     }
 
-    final boolean isDropped() {
-        return isDropped;
+    final boolean isClosed() {
+        return isClosed;
     }
 
     @Override
     protected final void decode(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
-        inRead = true;
+        isReading = true;
         // Skip the empty line that some clients send after a body. It does not start a request.
-        while (!inRequest && bytes.isReadable() && isLineEnd(bytes.getByte(bytes.readerIndex()))) {
+        while (!isReceivingRequest && bytes.isReadable() && isLineEnd(bytes.getByte(bytes.readerIndex()))) {
             bytes.skipBytes(1);
         }
-        if (!takesRequests || !bytes.isReadable()) {
+        if (!acceptsRequests || !bytes.isReadable()) {
             bytes.skipBytes(bytes.readableBytes());
-        } else if (!awaitsResponse() && (inRequest || channel.isWritable())) {
+        } else if (!awaitsResponse() && (isReceivingRequest || channel.isWritable())) {
             decodeRequest(context, bytes, messages);
-        } else if (decoderLimits.pipelining()) {
-            holdsBack = true;
+        } else if (decoderLimits.allowsPipelining()) {
+            isDecodingPaused = true;
             // Keep reading until one buffer is full, because only a read reveals that the client has disconnected.
-            channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readSize());
+            channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readBufferBytes());
         } else {
-            takesRequests = false;
+            acceptsRequests = false;
             if (!awaitsResponse()) {
                 http.close();
             }
@@ -224,25 +224,25 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     private void decodeRequest(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
-        if (!inRequest) {
-            inRequest = true;
+        if (!isReceivingRequest) {
+            isReceivingRequest = true;
             requestBytes = 0;
-            requestHeaders = 0;
-            beginStep();
+            requestHeaderCount = 0;
+            beginPhase();
         }
         if (parser == null) {
-            parser = new Parser();
+            parser = new RequestParser();
         }
         int before = bytes.readableBytes();
         parser.parse(context, bytes, messages);
         requestBytes += before - bytes.readableBytes();
         if (!messages.isEmpty() && messages.getLast() instanceof HttpObject last) {
-            takesRequests &= last.decoderResult().isSuccess();
-            inRequest = !(last instanceof LastHttpContent);
+            acceptsRequests &= last.decoderResult().isSuccess();
+            isReceivingRequest = !(last instanceof LastHttpContent);
         }
-        if (!inRequest) {
-            beginStep();
-            if (requestBytes > decoderLimits.readSize()) {
+        if (!isReceivingRequest) {
+            beginPhase();
+            if (requestBytes > decoderLimits.readBufferBytes()) {
                 parser = null; // The parser would retain a buffer as large as the longest line.
             }
         }
@@ -250,20 +250,20 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     @Override
     public final void channelReadComplete(ChannelHandlerContext context) throws Exception {
-        inRead = false;
+        isReading = false;
         if (channel.config().isAutoRead()) {
             super.channelReadComplete(context);
         } else {
             context.fireChannelReadComplete(); // Bypass the superclass, which would request another read.
         }
-        changed();
+        notifyLimiter();
     }
 
     @Override
     public final void channelWritabilityChanged(ChannelHandlerContext context) {
         context.fireChannelWritabilityChanged();
         if (channel.isWritable()) {
-            resumeSoon();
+            scheduleResumeDecoding();
         }
     }
 
@@ -271,9 +271,9 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * Resumes decoding if input was held back. This runs as a separate task, because the decoder may currently be on
      * the call stack.
      */
-    private void resumeSoon() {
-        if (holdsBack) {
-            holdsBack = false;
+    private void scheduleResumeDecoding() {
+        if (isDecodingPaused) {
+            isDecodingPaused = false;
             channel.eventLoop().execute(() -> {
                 if (channel.isActive()) {
                     channel.config().setAutoRead(true);
@@ -289,12 +289,12 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         }
     }
 
-    private final class Parser extends HttpRequestDecoder {
+    private final class RequestParser extends HttpRequestDecoder {
 
-        Parser() {
+        RequestParser() {
             super(new HttpDecoderConfig()
-                    .setMaxInitialLineLength(decoderLimits.lineSize())
-                    .setMaxHeaderSize(decoderLimits.headersSize()));
+                    .setMaxInitialLineLength(decoderLimits.maxRequestLineBytes())
+                    .setMaxHeaderSize(decoderLimits.maxHeaderBytes()));
         }
 
         void parse(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
@@ -303,8 +303,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
         @Override
         protected AsciiString splitHeaderName(byte[] line, int start, int length) {
-            if (++requestHeaders > decoderLimits.headers()) {
-                throw new TooLongHttpHeaderException("more than " + decoderLimits.headers() + " headers");
+            if (++requestHeaderCount > decoderLimits.maxHeaderCount()) {
+                throw new TooLongHttpHeaderException("more than " + decoderLimits.maxHeaderCount() + " headers");
             }
             return super.splitHeaderName(line, start, length);
         }

@@ -42,7 +42,7 @@ final class Connection extends LimitedConnection {
     /** Clears the current call once it has completed, so that the next request can be read. */
     void end() {
         call = null;
-        responded();
+        onResponseWritten();
     }
 
     /** Whether a call is running, waiting or streaming. A call whose body is still incomplete does not count. */
@@ -57,8 +57,8 @@ final class Connection extends LimitedConnection {
     }
 
     @Override
-    public boolean isUnfinished() {
-        return isInRequest() && !isBusy();
+    public boolean isSubjectToRequestTimeout() {
+        return isReceivingRequest() && !isBusy();
     }
 
     /**
@@ -74,15 +74,15 @@ final class Connection extends LimitedConnection {
      * streams apply instead.
      */
     @Override
-    public long bytes() {
+    public long bufferedBytes() {
         if (isBusy()) {
             return 0;
         }
         // The byte counts are doubled, because buffers grow by doubling.
-        long unfinished = isInRequest()
-                ? 2 * Math.min(LARGEST_KEPT, requestBytes()) + (long) PER_HEADER * (requestHeaders() + 1)
+        long unfinished = isReceivingRequest()
+                ? 2 * Math.min(LARGEST_KEPT, requestBytes()) + (long) PER_HEADER * (requestHeaderCount() + 1)
                 : 0;
-        return unreadBytes() + unfinished + 2L * actualReadableBytes();
+        return unreadResponseBytes() + unfinished + 2L * actualReadableBytes();
     }
 
     /**

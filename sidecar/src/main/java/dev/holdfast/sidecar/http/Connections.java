@@ -38,30 +38,30 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     @Override
-    protected void freeConnection(List<Connection> candidates) {
-        warn("too many connections; closing those that are idle longest", limits.connections());
+    protected void evictConnection(List<Connection> candidates) {
+        warn("too many connections; closing those that are idle longest", limits.maxConnections());
         Collections.min(candidates, Comparator.comparing(it -> !it.isHalfClosed()))
-                .close(shortOf(limits.connections() + " connections are open"));
+                .close(shortOf(limits.maxConnections() + " connections are open"));
     }
 
     @Override
-    protected Connection freeBytes(SequencedCollection<Connection> candidates) {
-        warn("unfinished requests and unread answers take too many bytes; closing the oldest", limits.bytes());
+    protected Connection evictBufferedBytes(SequencedCollection<Connection> candidates) {
+        warn("unfinished requests and unread answers take too many bytes; closing the oldest", limits.maxBufferedBytes());
         Connection oldest = candidates.getFirst();
         oldest.close(shortOf("too many requests are unfinished"));
         return oldest;
     }
 
     @Override
-    protected void timeOut(Connection connection) {
-        String detail = connection.isUnfinished()
+    protected void closeOnTimeout(Connection connection) {
+        String detail = connection.isSubjectToRequestTimeout()
                 ? "send the whole request within " + limits.requestTimeout().toSeconds() + " seconds"
                 : "the connection was idle for too long";
         connection.close(new Problem(408, "Request Timeout", detail));
     }
 
     private void warn(String message, long most) {
-        if (mayWarn()) {
+        if (tryAcquireWarningPermit()) {
             log.atWarn().addKeyValue("most", most).log(message);
         }
     }
@@ -77,11 +77,11 @@ final class Connections extends ConnectionLimiter<Connection> {
      */
     @Nullable
     Connection begin(Call call) {
-        Connection connection = use(call.request().connection());
+        Connection connection = touch(call.request().connection());
         if (connection != null) {
             connection.begin(call);
             call.atEnd(() -> {
-                use(connection.http());
+                touch(connection.http());
                 connection.end();
             });
         }

@@ -145,7 +145,7 @@ final class Routes {
         }
         if (!keepsAlive) {
             call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
-            connection.takeNoMore();
+            connection.closeAfterResponse();
         }
         dispatch(call, path, matching);
         // Free the headers, which are no longer needed. Those of a thousand waiting calls could exhaust the sidecar's
