@@ -17,10 +17,10 @@ import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
-import dev.holdfast.sidecar.http.EarlySocket;
+import dev.holdfast.sidecar.http.PreboundSocketTransport;
 import dev.holdfast.sidecar.http.EventLoopEnvironment;
 import dev.holdfast.sidecar.http.HealthServer;
-import dev.holdfast.sidecar.http.WorkGuard;
+import dev.holdfast.sidecar.http.StopOnLossGuard;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
@@ -79,7 +79,7 @@ public final class SidecarMain {
 
     private final SidecarConfig config;
     private final StartPolicy startPolicy;
-    private final EarlySocket sockets;
+    private final PreboundSocketTransport sockets;
 
     /**
      * The engines' clock and scheduler. Callbacks run directly on the engine's threads, because none of the sidecar's
@@ -116,7 +116,7 @@ public final class SidecarMain {
      */
     private volatile Optional<ApiServer> apiForDelayedHandOvers = Optional.empty();
 
-    private SidecarMain(SidecarConfig config, EarlySocket sockets) {
+    private SidecarMain(SidecarConfig config, PreboundSocketTransport sockets) {
         this.config = config;
         this.startPolicy = StartPolicy.of(config.startMode(), System.getenv());
         this.sockets = sockets;
@@ -161,8 +161,8 @@ public final class SidecarMain {
             // Install the handler only now. If a signal ended the wait above with exit code 0, the application would
             // start without its locks.
             AtomicReference<Runnable> onSignal = installShutdownHook();
-            EarlySocket sockets =
-                    EarlySocket.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
+            PreboundSocketTransport sockets =
+                    PreboundSocketTransport.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the sidecar starts");
             SidecarMain sidecar = new SidecarMain(config, sockets);
@@ -296,12 +296,12 @@ public final class SidecarMain {
         if (startPolicy.delaysHandOvers()) {
             apiForDelayedHandOvers = Optional.of(api);
         }
-        HealthServer health = createHealthServer().onEnding(podTermination::onHook).serveHere(api);
+        HealthServer health = createHealthServer().onPreStopHook(podTermination::onHook).exposeClusterHolderRoute(api);
         // Start the API before the health server, because the first server adopts the socket that was bound early.
         Future<?> listening = api.listen(config.apiPort(), config.localDevAddress()).compose(_ -> {
-            sockets.beginToAccept();
-            sockets.offerHealthSocket();
-            return health.listen(config.healthAddress(), config.healthPort()).onSuccess(_ -> sockets.beginToAccept());
+            sockets.startAccepting();
+            sockets.useHealthSocketForNextServer();
+            return health.listen(config.healthAddress(), config.healthPort()).onSuccess(_ -> sockets.startAccepting());
         });
         try {
             listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
@@ -359,8 +359,8 @@ public final class SidecarMain {
                 .whyNotStart(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
                 .or(podWatch::whyNotStart);
         HealthServer server = new HealthServer(vertx, startPolicy.awaitedLocks(locks.leaderElections()), metrics::scrape)
-                .failWhile(podWatch::whyRestart, whyNotStart);
-        return WorkGuard.of(System.getenv(), locks.leaderElections()).map(server::guard).orElse(server);
+                .withProbeChecks(podWatch::whyRestart, whyNotStart);
+        return StopOnLossGuard.fromEnvironment(System.getenv(), locks.leaderElections()).map(server::withStopOnLossGuard).orElse(server);
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
@@ -371,7 +371,7 @@ public final class SidecarMain {
                             .log(
                                     "with WhenHeld, the hand-over waits until the application asks for the lock, or the pod ends");
                     locks.setPreferredSuccessor(lock, request);
-                    api.whenObserved(lock, () -> locks.handOver(lock, request));
+                    api.runWhenApplicationWatches(lock, () -> locks.handOver(lock, request));
                 },
                 () -> locks.handOver(lock, request));
     }

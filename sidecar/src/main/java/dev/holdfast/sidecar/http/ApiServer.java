@@ -28,44 +28,44 @@ import java.util.function.Function;
 public final class ApiServer {
 
     /** The maximum number of concurrent long polls and event streams. A typical pod needs far fewer. */
-    static final int MOST_WAITING = 1000;
+    static final int MAX_WAITING_CALLS = 1000;
 
     /**
      * The memory limit for incomplete requests and unread responses. It fits one typical request on every connection at
      * once.
      */
-    private static final int MOST_BYTES = 3 << 20;
+    private static final int MAX_BUFFERED_BYTES = 3 << 20;
 
     private static final String LOOPBACK = "127.0.0.1";
-    private static final String DESCRIPTION = "openapi.yaml";
+    private static final String OPENAPI_RESOURCE = "openapi.yaml";
 
     /**
      * The paths that are served even if the pod takes no locks. They include two Dapr paths, because Dapr's SDKs block
      * the application's startup until these respond.
      */
-    private static final Set<String> NOT_ABOUT_LOCKS =
-            Set.of("/" + DESCRIPTION, DaprRoutes.METADATA, DaprRoutes.HEALTH);
+    private static final Set<String> LOCK_INDEPENDENT_PATHS =
+            Set.of("/" + OPENAPI_RESOURCE, DaprRoutes.METADATA_PATH, DaprRoutes.HEALTH_PATH);
 
     private final Connections connections;
     private final Routes routes;
-    private final HereRoutes here;
+    private final ClusterHolderRoutes clusterHolderRoutes;
     private final Locks locks;
-    private volatile HostCheck hosts = HostCheck.POD;
+    private volatile HostHeaderPolicy hostCheck = HostHeaderPolicy.POD;
 
     /**
      * The settings and callbacks that worker tracking needs from the rest of the sidecar.
      *
-     * @param ofLeaderLocks what happens to the term of a Leader lock when its worker is gone
+     * @param leaderLockKind what happens to the term of a Leader lock when its worker is gone
      * @param histories the worker history that a previous sidecar process of this pod has saved, by lock name
-     * @param lacksCpu whether the sidecar is currently starved of CPU
-     * @param whyUnhealthy returns why the {@code appHealth} check of the named lock fails; empty if it does not
+     * @param isCpuStarved whether the sidecar is currently starved of CPU
+     * @param unhealthyReason returns why the {@code appHealth} check of the named lock fails; empty if it does not
      * @param onReport called on the event loop with the lock name and each changed report
      */
     public record WorkerSettings(
-            Workers.Kind ofLeaderLocks,
+            Workers.Kind leaderLockKind,
             Map<String, WorkerReport.History> histories,
-            BooleanSupplier lacksCpu,
-            Function<String, Optional<String>> whyUnhealthy,
+            BooleanSupplier isCpuStarved,
+            Function<String, Optional<String>> unhealthyReason,
             BiConsumer<String, WorkerReport> onReport) {
         static final WorkerSettings DEFAULT =
                 new WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
@@ -91,7 +91,7 @@ public final class ApiServer {
                 Locks.of(vertx, elections, mutexes, sharded, workers),
                 elections,
                 leases,
-                MOST_WAITING,
+                MAX_WAITING_CALLS,
                 _ -> Optional.empty());
     }
 
@@ -102,14 +102,14 @@ public final class ApiServer {
             List<Mutex> mutexes,
             List<Shards> sharded,
             Leases leases,
-            int mostWaiting) {
+            int maxWaitingCalls) {
         this(
                 vertx,
                 pod,
                 Locks.of(vertx, elections, mutexes, sharded, WorkerSettings.DEFAULT),
                 elections,
                 leases,
-                mostWaiting,
+                maxWaitingCalls,
                 _ -> Optional.empty());
     }
 
@@ -119,32 +119,32 @@ public final class ApiServer {
             Locks locks,
             List<Election> elections,
             Leases leases,
-            int mostWaiting,
+            int maxWaitingCalls,
             Function<HttpServerRequest, Optional<Problem>> guard) {
-        this.connections = new Connections(vertx, new Connections.Limits(2 * MOST_WAITING, mostWaiting, MOST_BYTES));
+        this.connections = new Connections(vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
         this.routes =
-                new Routes(vertx, connections, request -> hosts.refusal(request).or(() -> guard.apply(request)));
-        new LeaderRoutes(locks).addTo(routes);
-        new ProcessRoutes(locks).addTo(routes);
+                new Routes(vertx, connections, request -> hostCheck.checkRequest(request).or(() -> guard.apply(request)));
+        new LeaderRoutes(locks).registerRoutes(routes);
+        new ProcessRoutes(locks).registerRoutes(routes);
         this.locks = locks;
-        this.here = new HereRoutes(locks);
-        here.addTo(routes);
+        this.clusterHolderRoutes = new ClusterHolderRoutes(locks);
+        clusterHolderRoutes.registerRoutes(routes);
         MutexRoutes keys = new MutexRoutes(locks);
-        keys.addTo(routes);
-        new LeaseRoutes(leases).addTo(routes);
+        keys.registerRoutes(routes);
+        new LeaseRoutes(leases).registerRoutes(routes);
         DaprRoutes dapr = new DaprRoutes(pod, locks);
-        dapr.addTo(routes);
-        leases.grants().forEach(keys::resume);
-        leases.held().forEach(dapr::resume);
-        new ElectorRoutes(elections.stream()
+        dapr.registerRoutes(routes);
+        leases.grants().forEach(keys::registerResumedLease);
+        leases.held().forEach(dapr::registerResumedLease);
+        new LeaderElectorRoutes(elections.stream()
                         .findFirst()
                         .map(first -> locks.leaders().get(first.lock())))
-                .addTo(routes);
+                .registerRoutes(routes);
         routes.get(
-                "/" + DESCRIPTION,
+                "/" + OPENAPI_RESOURCE,
                 call -> call.response()
                         .putHeader(HttpHeaders.CONTENT_TYPE, "application/yaml")
-                        .end(description()));
+                        .end(loadOpenApiSpec()));
     }
 
     /**
@@ -159,17 +159,17 @@ public final class ApiServer {
                 Locks.of(vertx, List.of(), List.of(), List.of(), WorkerSettings.DEFAULT),
                 List.of(),
                 leases,
-                MOST_WAITING,
-                request -> NOT_ABOUT_LOCKS.contains(String.valueOf(request.path())) ? Optional.empty() : unavailable);
+                MAX_WAITING_CALLS,
+                request -> LOCK_INDEPENDENT_PATHS.contains(String.valueOf(request.path())) ? Optional.empty() : unavailable);
     }
 
-    HereRoutes here() {
-        return here;
+    ClusterHolderRoutes clusterHolderRoutes() {
+        return clusterHolderRoutes;
     }
 
     /** Returns the method and path pattern of every route, such as {@code GET /v1/locks/:lock}. */
-    List<String> calls() {
-        return routes.calls();
+    List<String> routeSignatures() {
+        return routes.routeSignatures();
     }
 
     /**
@@ -186,14 +186,14 @@ public final class ApiServer {
      * immediately if the application has an event stream or a long poll open, and otherwise at its next request for the
      * lock. A new action replaces a pending one. The action may run on any thread, and must not block.
      */
-    public void whenObserved(String lock, Runnable action) {
+    public void runWhenApplicationWatches(String lock, Runnable action) {
         Optional.ofNullable(locks.leaders().get(lock))
-                .ifPresent(leader -> leader.events().whenObserved(action));
+                .ifPresent(leader -> leader.events().runWhenApplicationWatches(action));
     }
 
     /** Returns the current number of long polls and event streams. Thread-safe. */
-    int waiting() {
-        return connections.waiting();
+    int waitingCallCount() {
+        return connections.waitingCallCount();
     }
 
     /** Listens on 127.0.0.1. Fails if the port is in use. */
@@ -205,15 +205,15 @@ public final class ApiServer {
      * Listens on 127.0.0.1, and optionally also serves containers on a developer's machine. Fails if the port is in
      * use.
      *
-     * @param forContainers the address at which those containers reach the sidecar, which may be 127.0.0.1; empty in a
+     * @param containerAddress the address at which those containers reach the sidecar, which may be 127.0.0.1; empty in a
      *     pod, where only the pod's own processes are served
      */
-    public Future<HttpServer> listen(int port, Optional<InetAddress> forContainers) {
-        if (forContainers.isEmpty()) {
+    public Future<HttpServer> listen(int port, Optional<InetAddress> containerAddress) {
+        if (containerAddress.isEmpty()) {
             return listen(port);
         }
-        hosts = HostCheck.MACHINE;
-        InetAddress address = forContainers.get();
+        hostCheck = HostHeaderPolicy.DEVELOPER_MACHINE;
+        InetAddress address = containerAddress.get();
         Future<HttpServer> first = routes.listen(address.getHostAddress(), port);
         // The second server must start on the event loop of the first, because they share one connection limiter.
         return address.isAnyLocalAddress() || address.getHostAddress().equals(LOOPBACK)
@@ -222,10 +222,10 @@ public final class ApiServer {
     }
 
     /** Loads {@code openapi.yaml} from the classpath. It is not cached, because it is rarely requested. */
-    private static Buffer description() {
-        try (InputStream resource = ApiServer.class.getResourceAsStream(DESCRIPTION)) {
+    private static Buffer loadOpenApiSpec() {
+        try (InputStream resource = ApiServer.class.getResourceAsStream(OPENAPI_RESOURCE)) {
             if (resource == null) {
-                throw new IllegalStateException(DESCRIPTION + " is not built in");
+                throw new IllegalStateException(OPENAPI_RESOURCE + " is not built in");
             }
             return Buffer.buffer(resource.readAllBytes());
         } catch (IOException e) {

@@ -7,11 +7,11 @@ import java.util.Set;
 /**
  * One worker's poll within a request that batches the polls of a client process.
  *
- * @param tokens the fencing tokens of the terms under which the worker is still working
- * @param hasEnded whether the worker has exited after finishing all its work. A worker with a dedicated connection
+ * @param fencingTokens the fencing tokens of the terms under which the worker is still working
+ * @param hasWorkerExited whether the worker has exited after finishing all its work. A worker with a dedicated connection
  *     signals the same by closing it
  */
-record BatchedPoll(String lock, String worker, Set<Long> tokens, boolean hasEnded) {
+record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean hasWorkerExited) {
 
     private static final String EXAMPLE = "{\"polls\":[{\"lock\":\"payments\",\"worker\":\"a1\"}]}";
 
@@ -20,18 +20,18 @@ record BatchedPoll(String lock, String worker, Set<Long> tokens, boolean hasEnde
      *
      * @throws BadRequestException if any poll is invalid, so that none of them is executed
      */
-    static List<BatchedPoll> allOf(Call call) {
-        return Input.ofBody(call, EXAMPLE, "polls").objects("polls", "lock", "worker", "fencingToken", "ended").stream()
+    static List<BatchedPoll> parseAll(Call call) {
+        return RequestParams.parseBody(call, EXAMPLE, "polls").requiredObjects("polls", "lock", "worker", "fencingToken", "ended").stream()
                 .map(BatchedPoll::of)
                 .toList();
     }
 
-    private static BatchedPoll of(Input poll) {
+    private static BatchedPoll of(RequestParams poll) {
         return new BatchedPoll(
-                poll.text("lock")
+                poll.optionalString("lock")
                         .orElseThrow(() -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE)),
-                WorkerHeaders.checkId("worker", poll.text("worker").orElse("")),
-                poll.number("fencingToken").map(Set::of).orElse(Set.of()),
-                poll.truth("ended").orElse(false));
+                WorkerHeaders.checkId("worker", poll.optionalString("worker").orElse("")),
+                poll.optionalLong("fencingToken").map(Set::of).orElse(Set.of()),
+                poll.optionalBoolean("ended").orElse(false));
     }
 }

@@ -26,70 +26,70 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One HTTP request and its response. Use it on its event loop only, except for {@link #onEventLoop}. */
+/** One HTTP request and its response. Use it on its event loop only, except for {@link #runOnEventLoop}. */
 final class Call {
 
-    private static final int LONGEST_PID = 20;
+    private static final int MAX_PID_LENGTH = 20;
 
     /** The default size limit of a request body. It is many times what a normal request needs. */
-    static final int LARGEST_BODY = 4096;
+    static final int MAX_BODY_BYTES = 4096;
 
     /**
      * The size limit of a body that lists keys or polls. It fits the longest allowed list of keys even if every
      * character is escaped, and the polls for all locks of a pod.
      */
-    static final int LARGEST_BODY_WITH_KEYS = 32 * 1024;
+    static final int MAX_BATCH_BODY_BYTES = 32 * 1024;
 
     /**
      * The accepted media types of a request body: JSON, and the defaults of clients such as curl when no type is set.
      */
-    private static final Set<String> BODY_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
+    private static final Set<String> ACCEPTED_MEDIA_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
 
-    private static final CharSequence JSON = HttpHeaders.createOptimized("application/json");
+    private static final CharSequence JSON_MEDIA_TYPE = HttpHeaders.createOptimized("application/json");
     private static final Logger log = LoggerFactory.getLogger("http");
 
     private final Vertx vertx;
     private final Context context;
     private final HttpServerRequest request;
     private final Connections connections;
-    private final List<String> path;
-    private final List<String> names;
-    private final boolean endsConnection;
+    private final List<String> pathSegments;
+    private final List<String> routeSegments;
+    private final boolean closesConnection;
     private final boolean isFromSupervisor;
-    private final boolean reportsKill;
-    private final boolean reportsFailedStart;
-    private final boolean runsOnce;
-    private final boolean cancels;
-    private final Optional<String> pid;
-    private final List<Runnable> atEnd = new ArrayList<>(4);
+    private final boolean wasChildKilled;
+    private final boolean hasChildFailedToStart;
+    private final boolean isSingleTermRun;
+    private final boolean isCancellation;
+    private final Optional<String> clientPid;
+    private final List<Runnable> completionHandlers = new ArrayList<>(4);
     private Optional<WorkerHeaders> worker = Optional.empty();
     private @Nullable Buffer body;
     private boolean awaitsBody;
-    private boolean over;
+    private boolean completed;
 
     /**
      * Creates a call for a request whose headers have just arrived.
      *
      * @param path the segments of the request path, still percent-encoded
-     * @param names the segments of the matching route's pattern; those that begin with a colon are parameters
+     * @param routeSegments the segments of the matching route's pattern; those that begin with a colon are parameters
      */
-    Call(Vertx vertx, HttpServerRequest request, Connections connections, List<String> path, List<String> names) {
+    Call(Vertx vertx, HttpServerRequest request, Connections connections, List<String> path, List<String> routeSegments) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.request = request;
         this.connections = connections;
-        this.path = path;
-        this.names = names;
+        this.pathSegments = path;
+        this.routeSegments = routeSegments;
         String supervisor = request.getHeader("Holdfast-Supervisor");
         this.isFromSupervisor = supervisor != null;
-        this.reportsKill = "killed".equals(supervisor);
-        this.reportsFailedStart = request.headers().contains("Holdfast-Failed");
-        this.runsOnce = request.headers().contains("Holdfast-Once");
-        this.cancels = request.headers().contains("Holdfast-Cancel");
-        this.pid = Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= LONGEST_PID);
-        this.endsConnection = request.version() == HttpVersion.HTTP_1_0
+        this.wasChildKilled = "killed".equals(supervisor);
+        this.hasChildFailedToStart = request.headers().contains("Holdfast-Failed");
+        this.isSingleTermRun = request.headers().contains("Holdfast-Once");
+        this.isCancellation = request.headers().contains("Holdfast-Cancel");
+        this.clientPid = Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= MAX_PID_LENGTH);
+        this.closesConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
-        request.response().endHandler(_ -> end()).closeHandler(_ -> end()).exceptionHandler(_ -> end());
+        request.response().endHandler(_ -> markCompleted()).closeHandler(_ -> markCompleted()).exceptionHandler(_ -> markCompleted());
     }
 
     Vertx vertx() {
@@ -101,8 +101,8 @@ final class Call {
     }
 
     /** Whether the client expects the sidecar to close the connection after the response. */
-    boolean endsConnection() {
-        return endsConnection;
+    boolean closesConnection() {
+        return closesConnection;
     }
 
     /**
@@ -117,31 +117,31 @@ final class Call {
      * Whether holdfast-run reports that its child process was killed with SIGKILL, so that requests of that process may
      * still be in flight.
      */
-    boolean reportsKill() {
-        return reportsKill;
+    boolean wasChildKilled() {
+        return wasChildKilled;
     }
 
     /** Whether the request comes from {@code holdfast-run --once}, which exits after one term. */
-    boolean runsOnce() {
-        return runsOnce;
+    boolean isSingleTermRun() {
+        return isSingleTermRun;
     }
 
     /**
      * Whether this request cancels the client's earlier acquire request. An older sidecar ignores the header, and
      * treats it as an acquire request that does not wait.
      */
-    boolean cancels() {
-        return cancels;
+    boolean isCancellation() {
+        return isCancellation;
     }
 
     /** The process id that a client sends with its acquire requests; empty if the header is missing or too long. */
-    Optional<String> pid() {
-        return pid;
+    Optional<String> clientPid() {
+        return clientPid;
     }
 
     /** Whether holdfast-run reports that the last start of its child process failed. */
-    boolean reportsFailedStart() {
-        return reportsFailedStart;
+    boolean hasChildFailedToStart() {
+        return hasChildFailedToStart;
     }
 
     /**
@@ -150,7 +150,7 @@ final class Call {
      *
      * @throws BadRequestException if a worker header is invalid
      */
-    void identify() {
+    void parseWorkerHeaders() {
         worker = WorkerHeaders.of(request);
     }
 
@@ -165,7 +165,7 @@ final class Call {
     }
 
     /** Names the sender for use in an error message: "this worker" or "this pod". */
-    String sender() {
+    String describeSender() {
         return worker.isPresent() ? "this worker" : "this pod";
     }
 
@@ -189,37 +189,37 @@ final class Call {
     }
 
     /** Returns the decoded value of the named path parameter. */
-    String parameter(String name) {
-        for (int i = 0; i < names.size(); i++) {
-            if (names.get(i).length() == name.length() + 1 && names.get(i).endsWith(name)) {
-                return Decoding.segment(name, path.get(i));
+    String pathParameter(String name) {
+        for (int i = 0; i < routeSegments.size(); i++) {
+            if (routeSegments.get(i).length() == name.length() + 1 && routeSegments.get(i).endsWith(name)) {
+                return RequestDecoding.decodePathSegment(name, pathSegments.get(i));
             }
         }
         throw new IllegalStateException("no parameter " + name + " in " + request.path());
     }
 
     /** Whether the response has been sent, or the client has disconnected. */
-    boolean isOver() {
-        return over || response().ended();
+    boolean isCompleted() {
+        return completed || response().ended();
     }
 
     /**
      * Runs the action once the whole response has been sent or the client has disconnected, or immediately if that has
      * already happened.
      */
-    void atEnd(Runnable action) {
+    void onCompletion(Runnable action) {
         assert Context.isOnEventLoopThread();
-        if (over) {
+        if (completed) {
             action.run();
         } else {
-            atEnd.add(action);
+            completionHandlers.add(action);
         }
     }
 
-    private void end() {
-        if (!over) {
-            over = true;
-            atEnd.forEach(Runnable::run);
+    private void markCompleted() {
+        if (!completed) {
+            completed = true;
+            completionHandlers.forEach(Runnable::run);
         }
     }
 
@@ -227,25 +227,25 @@ final class Call {
      * Runs a handler, and maps its exceptions to responses: 400 for a {@link BadRequestException}, and 500 for any
      * other.
      */
-    void run(Consumer<Call> action) {
+    void runHandler(Consumer<Call> action) {
         assert Context.isOnEventLoopThread();
         try {
             action.accept(this);
         } catch (BadRequestException e) {
-            refuse(new Problem(400, "Bad Request", String.valueOf(e.getMessage())));
+            reject(new Problem(400, "Bad Request", String.valueOf(e.getMessage())));
         } catch (RuntimeException e) {
-            fail(e);
+            handleFailure(e);
         }
     }
 
     /**
      * Reads the request body, and then runs {@code next}. It rejects a body that is too large, or whose media type is
-     * not in {@link #BODY_TYPES}. The fields of such a type would be ignored, and the request would run with defaults.
+     * not in {@link #ACCEPTED_MEDIA_TYPES}. The fields of such a type would be ignored, and the request would run with defaults.
      */
-    void readBody(int largest, Runnable next) {
+    void readBody(int maxBytes, Runnable next) {
         String type = mediaType(request.getHeader(HttpHeaders.CONTENT_TYPE));
-        if (!BODY_TYPES.contains(type) && hasBody()) {
-            refuse(new Problem(
+        if (!ACCEPTED_MEDIA_TYPES.contains(type) && hasBody()) {
+            reject(new Problem(
                     415,
                     "Unsupported Media Type",
                     "the body is of type \"" + type + "\"; send JSON, with Content-Type: application/json"));
@@ -253,17 +253,17 @@ final class Call {
         }
         awaitsBody = true;
         request.handler(part -> {
-            if (isOver()) {
+            if (isCompleted()) {
                 return;
             }
             body = body == null ? part.copy() : body.appendBuffer(part);
-            if (body.length() > largest) {
-                refuse(new Problem(413, "Content Too Large", "a body has at most " + largest + " bytes"));
+            if (body.length() > maxBytes) {
+                reject(new Problem(413, "Content Too Large", "a body has at most " + maxBytes + " bytes"));
             }
         });
         request.endHandler(_ -> {
             awaitsBody = false;
-            if (!isOver()) {
+            if (!isCompleted()) {
                 next.run();
             }
             body = null;
@@ -284,12 +284,12 @@ final class Call {
      * Reserves capacity for this call as a long poll or event stream, until it completes. If the limit is reached,
      * responds with status 429 and returns false.
      */
-    boolean mayWait() {
-        if (!connections.mayWait(this)) {
-            refuse(new Problem(
+    boolean tryStartWaiting() {
+        if (!connections.tryStartWaiting(this)) {
+            reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "at most " + connections.mostWaiting()
+                    "at most " + connections.maxWaitingCalls()
                             + " calls wait or stream at once; end some, or ask without waiting"));
             return false;
         }
@@ -297,25 +297,25 @@ final class Call {
     }
 
     /** Runs the action on the event loop when the result is available, unless this call has completed by then. */
-    <T> void when(CompletionStage<T> result, Consumer<T> action) {
-        when(result, action, _ -> {});
+    <T> void whenReady(CompletionStage<T> result, Consumer<T> action) {
+        whenReady(result, action, _ -> {});
     }
 
     /**
      * Runs the action on the event loop when the result is available.
      *
-     * @param tooLate receives the result instead if this call has already completed
+     * @param onLateResult receives the result instead if this call has already completed
      */
-    <T> void when(CompletionStage<T> result, Consumer<T> action, Consumer<T> tooLate) {
+    <T> void whenReady(CompletionStage<T> result, Consumer<T> action, Consumer<T> onLateResult) {
         Future.fromCompletionStage(result, context)
-                .onSuccess(known -> {
-                    if (isOver()) {
-                        tooLate.accept(known);
+                .onSuccess(value -> {
+                    if (isCompleted()) {
+                        onLateResult.accept(value);
                     } else {
-                        run(_ -> action.accept(known));
+                        runHandler(_ -> action.accept(value));
                     }
                 })
-                .onFailure(this::fail);
+                .onFailure(this::handleFailure);
     }
 
     /**
@@ -323,12 +323,12 @@ final class Call {
      *
      * @return completes when the action has run or was skipped, or when it cannot run because the process is exiting
      */
-    CompletableFuture<?> onEventLoop(Runnable action) {
+    CompletableFuture<?> runOnEventLoop(Runnable action) {
         CompletableFuture<?> done = new CompletableFuture<>();
         try {
             context.runOnContext(_ -> {
                 try {
-                    if (!isOver()) {
+                    if (!isCompleted()) {
                         action.run();
                     }
                 } finally {
@@ -342,33 +342,33 @@ final class Call {
     }
 
     /** Sends a JSON response. The future fails if the client has disconnected. */
-    Future<Void> answer(int status, JsonObject json) {
-        return answer(status, json.toBuffer());
+    Future<Void> respond(int status, JsonObject json) {
+        return respond(status, json.toBuffer());
     }
 
-    Future<Void> answer(JsonArray json) {
-        return answer(200, json.toBuffer());
+    Future<Void> respond(JsonArray json) {
+        return respond(200, json.toBuffer());
     }
 
-    private Future<Void> answer(int status, Buffer json) {
+    private Future<Void> respond(int status, Buffer json) {
         assert Context.isOnEventLoopThread();
         return response()
                 .setStatusCode(status)
-                .putHeader(HttpHeaders.CONTENT_TYPE, JSON)
+                .putHeader(HttpHeaders.CONTENT_TYPE, JSON_MEDIA_TYPE)
                 .end(json);
     }
 
-    void refuse(Problem problem) {
+    void reject(Problem problem) {
         problem.send(response());
     }
 
-    private void fail(Throwable bug) {
-        if (bug instanceof CancellationException) {
+    private void handleFailure(Throwable cause) {
+        if (cause instanceof CancellationException) {
             return; // The client has disconnected, which cancelled the pending operation.
         }
-        log.atError().setCause(bug).addKeyValue("path", request.path()).log("a call failed");
-        if (!isOver() && !response().headWritten()) {
-            refuse(new Problem(500, "Internal Server Error", "see the sidecar's log"));
+        log.atError().setCause(cause).addKeyValue("path", request.path()).log("a call failed");
+        if (!isCompleted() && !response().headWritten()) {
+            reject(new Problem(500, "Internal Server Error", "see the sidecar's log"));
         }
     }
 }

@@ -11,44 +11,44 @@ import org.jspecify.annotations.Nullable;
 final class Connection extends LimitedConnection {
 
     /** The size limit of the request line, and separately of all headers together. */
-    static final int LARGEST_HEAD = 4096;
+    static final int MAX_HEADER_BYTES = 4096;
 
     /** The size of the buffer for one socket read. It fits a typical request. */
-    private static final int READ = 1024;
+    private static final int READ_BUFFER_BYTES = 1024;
 
     /**
      * The most bytes of one request that stay in memory: request line, headers and body. The rest of a longer request
      * is discarded.
      */
-    private static final int LARGEST_KEPT = 2 * LARGEST_HEAD + Call.LARGEST_BODY_WITH_KEYS;
+    private static final int MAX_BUFFERED_REQUEST_BYTES = 2 * MAX_HEADER_BYTES + Call.MAX_BATCH_BODY_BYTES;
 
     /** The estimated heap overhead of one parsed header, however short it is. */
-    private static final int PER_HEADER = 128;
+    private static final int HEADER_OVERHEAD_BYTES = 128;
 
     private static final DecoderLimits DECODER_LIMITS =
-            new DecoderLimits(READ, LARGEST_HEAD, LARGEST_HEAD, Integer.MAX_VALUE, true);
+            new DecoderLimits(READ_BUFFER_BYTES, MAX_HEADER_BYTES, MAX_HEADER_BYTES, Integer.MAX_VALUE, true);
 
-    private @Nullable Call call;
+    private @Nullable Call currentCall;
 
     Connection(HttpConnection http) {
         super(http, DECODER_LIMITS);
     }
 
-    void begin(Call begun) {
+    void beginCall(Call call) {
         assert Context.isOnEventLoopThread();
-        call = begun;
+        currentCall = call;
     }
 
     /** Clears the current call once it has completed, so that the next request can be read. */
-    void end() {
-        call = null;
+    void endCall() {
+        currentCall = null;
         onResponseWritten();
     }
 
     /** Whether a call is running, waiting or streaming. A call whose body is still incomplete does not count. */
     @Override
     public boolean isBusy() {
-        return call != null && !call.awaitsBody();
+        return currentCall != null && !currentCall.awaitsBody();
     }
 
     @Override
@@ -62,7 +62,7 @@ final class Connection extends LimitedConnection {
     }
 
     /**
-     * Whether the client has half-closed the connection. {@link AnswerReceipt} keeps such a connection open for a
+     * Whether the client has half-closed the connection. {@link UnreadResponseDetector} keeps such a connection open for a
      * while.
      */
     boolean isHalfClosed() {
@@ -80,7 +80,7 @@ final class Connection extends LimitedConnection {
         }
         // The byte counts are doubled, because buffers grow by doubling.
         long unfinished = isReceivingRequest()
-                ? 2 * Math.min(LARGEST_KEPT, requestBytes()) + (long) PER_HEADER * (requestHeaderCount() + 1)
+                ? 2 * Math.min(MAX_BUFFERED_REQUEST_BYTES, requestBytes()) + (long) HEADER_OVERHEAD_BYTES * (requestHeaderCount() + 1)
                 : 0;
         return unreadResponseBytes() + unfinished + 2L * actualReadableBytes();
     }
@@ -88,11 +88,11 @@ final class Connection extends LimitedConnection {
     /**
      * Closes the connection immediately. A call whose body is still incomplete first gets the problem as its response.
      */
-    void close(Problem why) {
+    void close(Problem problem) {
         close(() -> {
-            if (call != null && !call.isOver()) {
-                call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
-                call.refuse(why);
+            if (currentCall != null && !currentCall.isCompleted()) {
+                currentCall.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
+                currentCall.reject(problem);
             }
         });
     }

@@ -24,12 +24,12 @@ final class Connections extends ConnectionLimiter<Connection> {
 
     private static final Logger log = LoggerFactory.getLogger("http");
 
-    private final int mostWaiting;
-    private final AtomicInteger waiting = new AtomicInteger();
+    private final int maxWaitingCalls;
+    private final AtomicInteger waitingCallCount = new AtomicInteger();
 
     Connections(Vertx vertx, Limits limits) {
-        super(vertx, new ConnectionLimits(limits.connections(), limits.bytes(), limits.idle(), limits.request()));
-        this.mostWaiting = limits.waiting();
+        super(vertx, new ConnectionLimits(limits.maxConnections(), limits.maxBufferedBytes(), limits.idleTimeout(), limits.requestTimeout()));
+        this.maxWaitingCalls = limits.maxWaitingCalls();
     }
 
     @Override
@@ -39,16 +39,16 @@ final class Connections extends ConnectionLimiter<Connection> {
 
     @Override
     protected void evictConnection(List<Connection> candidates) {
-        warn("too many connections; closing those that are idle longest", limits.maxConnections());
+        warnRateLimited("too many connections; closing those that are idle longest", limits.maxConnections());
         Collections.min(candidates, Comparator.comparing(it -> !it.isHalfClosed()))
-                .close(shortOf(limits.maxConnections() + " connections are open"));
+                .close(overloadProblem(limits.maxConnections() + " connections are open"));
     }
 
     @Override
     protected Connection evictBufferedBytes(SequencedCollection<Connection> candidates) {
-        warn("unfinished requests and unread answers take too many bytes; closing the oldest", limits.maxBufferedBytes());
+        warnRateLimited("unfinished requests and unread answers take too many bytes; closing the oldest", limits.maxBufferedBytes());
         Connection oldest = candidates.getFirst();
-        oldest.close(shortOf("too many requests are unfinished"));
+        oldest.close(overloadProblem("too many requests are unfinished"));
         return oldest;
     }
 
@@ -60,13 +60,13 @@ final class Connections extends ConnectionLimiter<Connection> {
         connection.close(new Problem(408, "Request Timeout", detail));
     }
 
-    private void warn(String message, long most) {
+    private void warnRateLimited(String message, long limit) {
         if (tryAcquireWarningPermit()) {
-            log.atWarn().addKeyValue("most", most).log(message);
+            log.atWarn().addKeyValue("most", limit).log(message);
         }
     }
 
-    private static Problem shortOf(String reason) {
+    private static Problem overloadProblem(String reason) {
         return Problem.unavailable(reason + ", and this request was dropped to make room; send it again, all at once");
     }
 
@@ -76,55 +76,55 @@ final class Connections extends ConnectionLimiter<Connection> {
      * @return the connection, or null if it has just been closed
      */
     @Nullable
-    Connection begin(Call call) {
+    Connection beginCall(Call call) {
         Connection connection = touch(call.request().connection());
         if (connection != null) {
-            connection.begin(call);
-            call.atEnd(() -> {
+            connection.beginCall(call);
+            call.onCompletion(() -> {
                 touch(connection.http());
-                connection.end();
+                connection.endCall();
             });
         }
         return connection;
     }
 
     /** Counts a call as a long poll or event stream until it completes. Returns false if the limit is reached. */
-    boolean mayWait(Call call) {
+    boolean tryStartWaiting(Call call) {
         assert Context.isOnEventLoopThread();
-        if (waiting.incrementAndGet() > mostWaiting) {
-            waiting.decrementAndGet();
+        if (waitingCallCount.incrementAndGet() > maxWaitingCalls) {
+            waitingCallCount.decrementAndGet();
             return false;
         }
-        call.atEnd(waiting::decrementAndGet);
+        call.onCompletion(waitingCallCount::decrementAndGet);
         return true;
     }
 
-    int mostWaiting() {
-        return mostWaiting;
+    int maxWaitingCalls() {
+        return maxWaitingCalls;
     }
 
     /** Returns the current number of long polls and event streams. Thread-safe. */
-    int waiting() {
-        return waiting.get();
+    int waitingCallCount() {
+        return waitingCallCount.get();
     }
 
     /**
      * The limits of one sidecar server. {@link ConnectionLimits} describes the other components.
      *
-     * @param waiting the maximum number of concurrent long polls and event streams
+     * @param maxWaitingCalls the maximum number of concurrent long polls and event streams
      */
-    record Limits(int connections, int waiting, long bytes, Duration idle, Duration request) {
+    record Limits(int maxConnections, int maxWaitingCalls, long maxBufferedBytes, Duration idleTimeout, Duration requestTimeout) {
 
         /**
          * The default idle timeout. It is longer than most clients keep idle connections, so that a request rarely
          * races with the sidecar's close. Java 17's client keeps them for 20 minutes, and has to retry in that case.
          */
-        static final Duration IDLE = Duration.ofMinutes(2);
+        static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofMinutes(2);
 
-        static final Duration REQUEST = Duration.ofSeconds(10);
+        static final Duration DEFAULT_REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
         Limits(int connections, int waiting, long bytes) {
-            this(connections, waiting, bytes, IDLE, REQUEST);
+            this(connections, waiting, bytes, DEFAULT_IDLE_TIMEOUT, DEFAULT_REQUEST_TIMEOUT);
         }
     }
 }

@@ -14,19 +14,19 @@ import java.util.regex.Pattern;
  */
 record DaprBody(JsonObject json) {
 
-    private static final String EXAMPLE = "{\"resourceId\":\"order-7\",\"lockOwner\":\"me\",\"expiryInSeconds\":60}";
-    private static final Pattern NUMBER = Pattern.compile("\\d+(\\.\\d+)?([eE][-+]?\\d+)?");
+    private static final String EXAMPLE_BODY = "{\"resourceId\":\"order-7\",\"lockOwner\":\"me\",\"expiryInSeconds\":60}";
+    private static final Pattern NUMBER_PATTERN = Pattern.compile("\\d+(\\.\\d+)?([eE][-+]?\\d+)?");
 
     static DaprBody of(Call call) {
-        return new DaprBody(Decoding.object(call.body(), EXAMPLE));
+        return new DaprBody(RequestDecoding.parseJsonObject(call.body(), EXAMPLE_BODY));
     }
 
     Key key() {
-        return new Key(text("resourceId", "resource_id"));
+        return new Key(requiredString("resourceId", "resource_id"));
     }
 
     String owner() {
-        return text("lockOwner", "lock_owner");
+        return requiredString("lockOwner", "lock_owner");
     }
 
     /**
@@ -34,14 +34,14 @@ record DaprBody(JsonObject json) {
      * a shortened expiry.
      */
     Duration expiry(Optional<Duration> maxHold) {
-        Object value = value("expiryInSeconds", "expiry_in_seconds");
+        Object value = requiredValue("expiryInSeconds", "expiry_in_seconds");
         double seconds = switch (value) {
             case Number number -> number.doubleValue();
-            case String text when NUMBER.matcher(text).matches() -> Double.parseDouble(text);
+            case String text when NUMBER_PATTERN.matcher(text).matches() -> Double.parseDouble(text);
             default -> 0;
         };
         if (seconds < 1 || seconds > Integer.MAX_VALUE || seconds != Math.rint(seconds)) {
-            throw new BadRequestException("expiryInSeconds is " + Input.shown(value)
+            throw new BadRequestException("expiryInSeconds is " + RequestParams.describeValue(value)
                     + "; give a whole number from 1 to " + Integer.MAX_VALUE);
         }
         Duration expiry = Duration.ofSeconds((long) seconds);
@@ -53,8 +53,8 @@ record DaprBody(JsonObject json) {
         return expiry;
     }
 
-    private String text(String name, String protoName) {
-        Object value = value(name, protoName);
+    private String requiredString(String name, String protoName) {
+        Object value = requiredValue(name, protoName);
         if (!(value instanceof String text)) {
             throw new BadRequestException(name + " is " + value + "; give a text in quotes");
         }
@@ -65,7 +65,7 @@ record DaprBody(JsonObject json) {
         return text;
     }
 
-    private Object value(String name, String protoName) {
+    private Object requiredValue(String name, String protoName) {
         Object value = json.getValue(name);
         Object other = json.getValue(protoName);
         if (value != null) {
@@ -75,6 +75,6 @@ record DaprBody(JsonObject json) {
             return other;
         }
         throw new BadRequestException(
-                name + " is missing from the fields " + json.fieldNames() + "; send for example " + EXAMPLE);
+                name + " is missing from the fields " + json.fieldNames() + "; send for example " + EXAMPLE_BODY);
     }
 }

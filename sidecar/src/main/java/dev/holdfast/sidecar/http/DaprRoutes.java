@@ -31,84 +31,84 @@ import org.slf4j.LoggerFactory;
  */
 final class DaprRoutes {
 
-    static final String METADATA = "/v1.0/metadata";
-    static final String HEALTH = "/v1.0/healthz/outbound";
+    static final String METADATA_PATH = "/v1.0/metadata";
+    static final String HEALTH_PATH = "/v1.0/healthz/outbound";
 
     private static final Logger log = LoggerFactory.getLogger("http");
 
-    private static final int SUCCESS = 0;
-    private static final int NOT_FOUND = 1;
-    private static final int BELONGS_TO_OTHERS = 2;
-    private static final int FAILED = 3;
+    private static final int UNLOCK_SUCCESS = 0;
+    private static final int UNLOCK_NOT_FOUND = 1;
+    private static final int UNLOCK_BELONGS_TO_OTHERS = 2;
+    private static final int UNLOCK_FAILED = 3;
 
     private final String pod;
-    private final Map<String, Mutex> stores;
-    private final Set<String> sharded;
-    private final Map<Digest, KeyLease> owned = new ConcurrentHashMap<>();
-    private final Set<String> warnedLocks = ConcurrentHashMap.newKeySet();
+    private final Map<String, Mutex> mutexesByStoreName;
+    private final Set<String> shardedLockNames;
+    private final Map<CallerDigest, KeyLease> leasesByOwner = new ConcurrentHashMap<>();
+    private final Set<String> locksWarnedOfSeveralHolders = ConcurrentHashMap.newKeySet();
 
     DaprRoutes(String pod, Locks locks) {
         this.pod = pod;
-        this.stores = locks.mutexes();
-        this.sharded = locks.sharded().keySet();
+        this.mutexesByStoreName = locks.mutexes();
+        this.shardedLockNames = locks.sharded().keySet();
     }
 
-    void addTo(Routes routes) {
-        routes.post("/v1.0-alpha1/lock/:lock", onStore(this::lock))
-                .post("/v1.0-alpha1/unlock/:lock", onStore(this::unlock))
+    void registerRoutes(Routes routes) {
+        routes.post("/v1.0-alpha1/lock/:lock", withStore(this::lock))
+                .post("/v1.0-alpha1/unlock/:lock", withStore(this::unlock))
                 // Dapr's SDKs request one of these two paths before any other call.
-                .get(METADATA, this::metadata)
-                .get(HEALTH, call -> call.response().setStatusCode(204).end());
+                .get(METADATA_PATH, this::handleMetadata)
+                .get(HEALTH_PATH, call -> call.response().setStatusCode(204).end());
     }
 
-    private void metadata(Call call) {
+    private void handleMetadata(Call call) {
         JsonArray components = new JsonArray();
-        stores.keySet()
+        mutexesByStoreName.keySet()
                 .forEach(name -> components.add(new JsonObject()
                         .put("name", name)
                         .put("type", "lock.holdfast")
                         .put("version", "v1")
                         .put("capabilities", new JsonArray())));
-        call.answer(
+        call.respond(
                 200,
                 new JsonObject().put("id", pod).put("components", components).put("extended", new JsonObject()));
     }
 
     private void lock(Call call, Mutex mutex, DaprBody body) {
-        Owned wanted = owned(mutex, body);
+        OwnedKey wanted = parseOwnedKey(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
-        if (call.mayWait()) {
+        if (call.tryStartWaiting()) {
             lock(call, mutex, wanted, new Terms(expiry, Contender.WHILE_OVERDUE, false));
         }
     }
 
-    private void lock(Call call, Mutex mutex, Owned wanted, Terms terms) {
+    private void lock(Call call, Mutex mutex, OwnedKey wanted, Terms terms) {
         MutexRoutes.acquire(
                 call,
                 mutex,
                 wanted.key(),
                 terms,
-                new Caller(Caller.Kind.OWNER, wanted.owner().text()),
+                new Caller(Caller.Kind.OWNER, wanted.owner().toHex()),
                 lease -> onAcquired(call, wanted, lease),
                 refused -> {
                     switch (refused) {
                         case Outcome.Refused(Acquisition.NoQuorum none) ->
-                            call.refuse(error(500, "ERR_TRY_LOCK", none.toString()));
-                        case Outcome.Refused _ -> call.answer(200, new JsonObject().put("success", false));
-                        default -> call.refuse(MutexRoutes.refusal(refused, mutex));
+                            call.reject(error(500, "ERR_TRY_LOCK", none.toString()));
+                        case Outcome.Refused _ -> call.respond(200, new JsonObject().put("success", false));
+                        default -> call.reject(MutexRoutes.toProblem(refused, mutex));
                     }
                 });
     }
 
-    private void onAcquired(Call call, Owned wanted, KeyLease lease) {
+    private void onAcquired(Call call, OwnedKey wanted, KeyLease lease) {
         warnOfSeveralHolders(lease);
         boolean isHeld = lease.promiseAll();
         if (isHeld) {
-            remember(wanted.owner(), lease);
+            registerOwner(wanted.owner(), lease);
         } else {
             lease.giveBack();
         }
-        call.answer(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.giveBack());
+        call.respond(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.giveBack());
     }
 
     /**
@@ -116,7 +116,7 @@ final class DaprRoutes {
      * for a slot.
      */
     private void warnOfSeveralHolders(KeyLease lease) {
-        if (lease.slot().isPresent() && warnedLocks.add(lease.lock())) {
+        if (lease.slot().isPresent() && locksWarnedOfSeveralHolders.add(lease.lock())) {
             log.atWarn()
                     .addKeyValue("lock", lease.lock())
                     .log("Dapr's lock API needs a lock with holders: 1, but this one lets several owners hold each"
@@ -128,51 +128,51 @@ final class DaprRoutes {
      * Registers the Dapr owner of a lease that a previous sidecar process acquired, so that the owner can still unlock
      * it.
      */
-    void resume(KeyLease lease) {
+    void registerResumedLease(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.OWNER) {
-            remember(Digest.parse(lease.caller().digest()), lease);
+            registerOwner(CallerDigest.parse(lease.caller().digest()), lease);
         }
     }
 
-    private void remember(Digest owner, KeyLease lease) {
-        owned.put(owner, lease);
-        lease.ended().thenRun(() -> owned.remove(owner, lease));
+    private void registerOwner(CallerDigest owner, KeyLease lease) {
+        leasesByOwner.put(owner, lease);
+        lease.ended().thenRun(() -> leasesByOwner.remove(owner, lease));
     }
 
     private void unlock(Call call, Mutex mutex, DaprBody body) {
-        Owned wanted = owned(mutex, body);
-        KeyLease mine = owned.get(wanted.owner());
+        OwnedKey wanted = parseOwnedKey(mutex, body);
+        KeyLease mine = leasesByOwner.get(wanted.owner());
         CompletableFuture<Integer> status = mine == null
-                ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::ofAnother)
+                ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::unlockStatusForNonOwner)
                 : mine.release(Optional.empty())
-                        .thenApply(release -> release == ReleaseResult.NOT_HELD ? NOT_FOUND : SUCCESS);
-        call.when(status, known -> call.answer(200, new JsonObject().put("status", known)));
+                        .thenApply(release -> release == ReleaseResult.NOT_HELD ? UNLOCK_NOT_FOUND : UNLOCK_SUCCESS);
+        call.whenReady(status, known -> call.respond(200, new JsonObject().put("status", known)));
     }
 
-    private static int ofAnother(List<Inspection> slots) {
+    private static int unlockStatusForNonOwner(List<Inspection> slots) {
         if (slots.stream().anyMatch(slot -> slot instanceof Inspection.HeldBy || slot instanceof Inspection.Kept)) {
-            return BELONGS_TO_OTHERS;
+            return UNLOCK_BELONGS_TO_OTHERS;
         }
-        return slots.stream().anyMatch(Inspection.Unknown.class::isInstance) ? FAILED : NOT_FOUND;
+        return slots.stream().anyMatch(Inspection.Unknown.class::isInstance) ? UNLOCK_FAILED : UNLOCK_NOT_FOUND;
     }
 
-    private Consumer<Call> onStore(Action action) {
+    private Consumer<Call> withStore(StoreHandler storeHandler) {
         return call -> {
-            String name = call.parameter("lock");
-            Mutex store = stores.get(name);
+            String name = call.pathParameter("lock");
+            Mutex store = mutexesByStoreName.get(name);
             if (store == null) {
-                call.refuse(error(
+                call.reject(error(
                         400,
                         "ERR_LOCK_STORE_NOT_FOUND",
-                        sharded.contains(name)
-                                ? ShardRoutes.advice(name)
-                                : "no lock \"" + name + "\" of mode Mutex here; this pod has " + stores.keySet()));
+                        shardedLockNames.contains(name)
+                                ? ShardRoutes.usageHint(name)
+                                : "no lock \"" + name + "\" of mode Mutex here; this pod has " + mutexesByStoreName.keySet()));
                 return;
             }
             try {
-                action.on(call, store, DaprBody.of(call));
+                storeHandler.handle(call, store, DaprBody.of(call));
             } catch (BadRequestException e) {
-                call.refuse(error(400, "ERR_MALFORMED_REQUEST", String.valueOf(e.getMessage())));
+                call.reject(error(400, "ERR_MALFORMED_REQUEST", String.valueOf(e.getMessage())));
             }
         };
     }
@@ -185,17 +185,17 @@ final class DaprRoutes {
                 new JsonObject().put("errorCode", code).put("message", message));
     }
 
-    private static Owned owned(Mutex mutex, DaprBody body) {
+    private static OwnedKey parseOwnedKey(Mutex mutex, DaprBody body) {
         Key key = body.key();
-        return new Owned(key, Digest.of(mutex.lock(), key, body.owner()));
+        return new OwnedKey(key, CallerDigest.of(mutex.lock(), key, body.owner()));
     }
 
     /** A key, and the digest that identifies a Dapr owner of that key. */
-    private record Owned(Key key, Digest owner) {}
+    private record OwnedKey(Key key, CallerDigest owner) {}
 
     /** Handles a Dapr request after its lock store has been found and its body parsed. */
     @FunctionalInterface
-    private interface Action {
-        void on(Call call, Mutex mutex, DaprBody body);
+    private interface StoreHandler {
+        void handle(Call call, Mutex mutex, DaprBody body);
     }
 }

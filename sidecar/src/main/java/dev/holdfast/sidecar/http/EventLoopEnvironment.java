@@ -12,7 +12,7 @@ import java.util.random.RandomGenerator;
  * An {@link Environment} that defers the engine's tasks until the event loop has read all pending HTTP requests. The
  * resulting commands then go to each Redis node in one write, instead of waking it once per request. Thread-safe.
  */
-public record EventLoopEnvironment(Environment system) implements Environment {
+public record EventLoopEnvironment(Environment delegate) implements Environment {
 
     /**
      * Runs the engine's queued tasks, deferred if the caller is an event loop. Timers and Redis replies still run all
@@ -22,48 +22,48 @@ public record EventLoopEnvironment(Environment system) implements Environment {
     public void work(Runnable tasks) {
         Context context = Context.isOnEventLoopThread() ? Vertx.currentContext() : null;
         if (context == null) {
-            system.work(tasks);
+            delegate.work(tasks);
             return;
         }
         try {
-            context.runOnContext(_ -> system.work(tasks));
+            context.runOnContext(_ -> delegate.work(tasks));
         } catch (RejectedExecutionException _) {
-            system.work(tasks); // The event loop has shut down.
+            delegate.work(tasks); // The event loop has shut down.
         }
     }
 
     @Override
     public Tick now() {
-        return system.now();
+        return delegate.now();
     }
 
     @Override
     public double drift() {
-        return system.drift();
+        return delegate.drift();
     }
 
     @Override
     public long wallMicros() {
-        return system.wallMicros();
+        return delegate.wallMicros();
     }
 
     @Override
     public RandomGenerator random() {
-        return system.random();
+        return delegate.random();
     }
 
     @Override
     public Timer after(long nanos, Runnable task) {
-        return system.after(nanos, task);
+        return delegate.after(nanos, task);
     }
 
     @Override
     public Executor callbacks() {
-        return system.callbacks();
+        return delegate.callbacks();
     }
 
     @Override
     public void report(Throwable bug) {
-        system.report(bug);
+        delegate.report(bug);
     }
 }

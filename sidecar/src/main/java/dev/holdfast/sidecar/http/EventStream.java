@@ -19,30 +19,30 @@ import org.jspecify.annotations.Nullable;
 final class EventStream {
 
     /** The default time after which the stream is closed if its write queue stays full. */
-    static final Duration PATIENCE = Duration.ofSeconds(15);
+    static final Duration DEFAULT_STALL_TIMEOUT = Duration.ofSeconds(15);
 
     /**
      * The interval of keep-alive comments. The API guarantees one every five seconds, and the margin allows for a busy
      * host.
      */
-    private static final long COMMENT_EVERY = Duration.ofSeconds(4).toMillis();
+    private static final long KEEP_ALIVE_INTERVAL_MILLIS = Duration.ofSeconds(4).toMillis();
 
-    private static final int QUEUED_BYTES = 4096;
-    private static final Buffer COMMENT = Buffer.buffer(":\n\n");
+    private static final int MAX_WRITE_QUEUE_BYTES = 4096;
+    private static final Buffer KEEP_ALIVE_COMMENT = Buffer.buffer(":\n\n");
 
     private final Call call;
     private final Vertx vertx;
     private final HttpServerResponse response;
     private final Source source;
-    private final long patience;
-    private final long ticker;
+    private final long stallTimeoutMillis;
+    private final long keepAliveTimerId;
     private boolean stalled;
-    private long stallTimer;
-    private boolean over;
-    private @Nullable State sent;
+    private long stallTimerId;
+    private boolean closed;
+    private @Nullable State lastSentState;
 
     EventStream(Call call, Source source) {
-        this(call, source, PATIENCE);
+        this(call, source, DEFAULT_STALL_TIMEOUT);
     }
 
     EventStream(Call call, Source source, Duration patience) {
@@ -50,8 +50,8 @@ final class EventStream {
         this.vertx = call.vertx();
         this.response = call.response();
         this.source = source;
-        this.patience = patience.toMillis();
-        this.ticker = source.needsComments() ? vertx.setPeriodic(COMMENT_EVERY, _ -> tick()) : -1;
+        this.stallTimeoutMillis = patience.toMillis();
+        this.keepAliveTimerId = source.needsKeepAlive() ? vertx.setPeriodic(KEEP_ALIVE_INTERVAL_MILLIS, _ -> sendKeepAlive()) : -1;
     }
 
     /** Supplies the state that a stream sends, and the event name for each change. */
@@ -60,10 +60,10 @@ final class EventStream {
         /**
          * Returns the current state.
          *
-         * @param isSent whether the state will be sent to the client. Only then may it grant validity, because a
+         * @param willBeSent whether the state will be sent to the client. Only then may it grant validity, because a
          *     hand-over waits until all granted validity has expired
          */
-        State state(boolean isSent);
+        State state(boolean willBeSent);
 
         /**
          * Returns the event name for a state change.
@@ -71,20 +71,20 @@ final class EventStream {
          * @param before the state in the previous event; null if there was none
          * @return empty if the change needs no event
          */
-        Optional<String> event(@Nullable State before, State now);
+        Optional<String> eventName(@Nullable State before, State current);
 
         /**
          * Whether the stream needs a periodic keep-alive comment and state check. It does if the client treats silence
-         * as a failure, or if the state can change without a call of {@link #poke}.
+         * as a failure, or if the state can change without a call of {@link #sendIfChanged}.
          */
-        default boolean needsComments() {
+        default boolean needsKeepAlive() {
             return true;
         }
 
         /**
          * Whether one change can produce several events, so that the stream must check for another after each write.
          */
-        default boolean mayHaveMore() {
+        default boolean mayEmitSeveralEvents() {
             return false;
         }
     }
@@ -103,26 +103,26 @@ final class EventStream {
 
     /** Sends the response headers and the first event. */
     void start() {
-        call.atEnd(this::stop);
+        call.onCompletion(this::stop);
         response.setChunked(true)
-                .setWriteQueueMaxSize(QUEUED_BYTES)
+                .setWriteQueueMaxSize(MAX_WRITE_QUEUE_BYTES)
                 .putHeader("Content-Type", "text/event-stream")
                 .putHeader("Cache-Control", "no-store")
-                .drainHandler(_ -> drained());
+                .drainHandler(_ -> onDrained());
         response.writeHead();
-        poke();
+        sendIfChanged();
     }
 
     /** Writes an event if the state has changed. */
-    void poke() {
+    void sendIfChanged() {
         assert Context.isOnEventLoopThread();
-        while (mayWrite() && source.event(sent, source.state(false)).isPresent()) {
-            State now = source.state(true);
-            Optional<String> event = source.event(sent, now);
-            sent = now;
+        while (checkWritable() && source.eventName(lastSentState, source.state(false)).isPresent()) {
+            State current = source.state(true);
+            Optional<String> event = source.eventName(lastSentState, current);
+            lastSentState = current;
             event.ifPresent(name -> write(Buffer.buffer((name.isEmpty() ? "" : "event: " + name + "\n") + "data: "
-                    + now.json().encode() + "\n\n")));
-            if (event.isEmpty() || !source.mayHaveMore()) {
+                    + current.json().encode() + "\n\n")));
+            if (event.isEmpty() || !source.mayEmitSeveralEvents()) {
                 return;
             }
         }
@@ -132,60 +132,60 @@ final class EventStream {
     void finish() {
         assert Context.isOnEventLoopThread();
         if (stalled) {
-            giveUp();
-        } else if (!over) {
+            abortConnection();
+        } else if (!closed) {
             stop();
             response.end();
         }
     }
 
-    private void tick() {
-        poke();
-        if (mayWrite()) {
-            write(COMMENT);
+    private void sendKeepAlive() {
+        sendIfChanged();
+        if (checkWritable()) {
+            write(KEEP_ALIVE_COMMENT);
         }
     }
 
-    private boolean mayWrite() {
-        if (!over && response.writeQueueFull()) {
-            stall();
+    private boolean checkWritable() {
+        if (!closed && response.writeQueueFull()) {
+            markStalled();
         }
-        return !over && !stalled;
+        return !closed && !stalled;
     }
 
     private void write(Buffer buffer) {
         assert Context.isOnEventLoopThread();
         response.write(buffer);
         if (response.writeQueueFull()) {
-            stall();
+            markStalled();
         }
     }
 
-    private void stall() {
+    private void markStalled() {
         if (!stalled) {
             stalled = true;
-            stallTimer = vertx.setTimer(patience, _ -> giveUp());
+            stallTimerId = vertx.setTimer(stallTimeoutMillis, _ -> abortConnection());
         }
     }
 
-    private void drained() {
+    private void onDrained() {
         if (stalled) {
             stalled = false;
-            vertx.cancelTimer(stallTimer);
-            poke();
+            vertx.cancelTimer(stallTimerId);
+            sendIfChanged();
         }
     }
 
-    private void giveUp() {
+    private void abortConnection() {
         stop();
         NettyChannels.closeNow(call.request().connection());
     }
 
     private void stop() {
-        over = true;
-        vertx.cancelTimer(ticker);
+        closed = true;
+        vertx.cancelTimer(keepAliveTimerId);
         if (stalled) {
-            vertx.cancelTimer(stallTimer);
+            vertx.cancelTimer(stallTimerId);
         }
     }
 }

@@ -10,25 +10,25 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** A Leader lock as the routes use it: its election, its event dispatcher, its workers and its health check. */
-record LeaderLock(Election election, LockEvents events, LockWorkers workers, Supplier<Optional<String>> whyUnhealthy) {
+record LeaderLock(Election election, ElectionEventDispatcher events, LockWorkers workers, Supplier<Optional<String>> unhealthyReason) {
 
     /**
      * Returns the leadership state for a request without a worker id, and grants validity if this pod leads. Call it on
      * the event loop.
      */
-    Leadership promise() {
-        return workers.promise(election);
+    Leadership grantValidity() {
+        return workers.grantAnonymousValidity(election);
     }
 
     /**
      * Handles a worker's poll, whether it was sent alone or in a batch.
      *
      * @param tokens the fencing tokens of the terms under which the worker is still working
-     * @param runsOnce whether the worker is {@code holdfast-run --once}, which exits after one term
+     * @param isSingleTermRun whether the worker is {@code holdfast-run --once}, which exits after one term
      */
-    Workers.Response poll(String worker, Set<Long> tokens, boolean runsOnce) {
-        events.onRequest();
-        return workers.state().poll(new Workers.Poll(worker, tokens, tokens.isEmpty(), runsOnce));
+    Workers.Response poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
+        events.onApplicationRequest();
+        return workers.stateMachine().poll(new Workers.Poll(worker, tokens, tokens.isEmpty(), isSingleTermRun));
     }
 
     /**
@@ -56,6 +56,6 @@ record LeaderLock(Election election, LockEvents events, LockWorkers workers, Sup
      */
     boolean isHeld() {
         return election.leadership() instanceof Leadership.Leading leading
-                && (!leading.handingOver() || promise() instanceof Leadership.Leading);
+                && (!leading.handingOver() || grantValidity() instanceof Leadership.Leading);
     }
 }

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaderRoutes {
 
-    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
-    static final Duration LONGEST_STAND_DOWN = Duration.ofDays(1);
+    private static final Duration DEFAULT_WAIT_TIMEOUT = Duration.ofSeconds(30);
+    static final Duration MAX_STAND_DOWN = Duration.ofDays(1);
 
     private final Locks locks;
 
@@ -37,69 +37,69 @@ final class LeaderRoutes {
         this.locks = locks;
     }
 
-    void addTo(Routes routes) {
-        routes.get("/v1/locks", this::list)
-                .get("/v1/locks/:lock", locks.shardsOr(ShardRoutes::state, mutexOr(LeaderRoutes::state)))
-                .list("/v1/locks/:lock/status", locks.shardsOr(ShardRoutes::status, mutexOr(LeaderRoutes::status)))
-                .list("/v1/locks/:lock/standby", locks.leader(LeaderRoutes::standby))
-                .get("/v1/locks/:lock/held", locks.leader(LeaderRoutes::held))
-                .get("/v1/locks/:lock/events", locks.shardsOr(ShardRoutes::events, locks.leader(LeaderRoutes::events)))
+    void registerRoutes(Routes routes) {
+        routes.get("/v1/locks", this::handleList)
+                .get("/v1/locks/:lock", locks.withShardsOrElse(ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleState)))
+                .getForMonitoring("/v1/locks/:lock/status", locks.withShardsOrElse(ShardRoutes::handleStatus, withMutexOrLeaderLock(LeaderRoutes::handleStatus)))
+                .getForMonitoring("/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleStandby))
+                .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleHeld))
+                .get("/v1/locks/:lock/events", locks.withShardsOrElse(ShardRoutes::handleEvents, locks.withLeaderLock(LeaderRoutes::handleEvents)))
                 .post(
                         "/v1/locks/:lock/resign",
-                        locks.shardsOr(ShardRoutes::resign, locks.leader(LeaderRoutes::resign)));
+                        locks.withShardsOrElse(ShardRoutes::handleResign, locks.withLeaderLock(LeaderRoutes::handleResign)));
     }
 
-    private void list(Call call) {
-        Input.ofQuery(call);
+    private void handleList(Call call) {
+        RequestParams.parseQuery(call);
         JsonArray states = new JsonArray();
         for (String name : locks.names()) {
             LeaderLock leader = locks.leaders().get(name);
             Mutex mutex = locks.mutexes().get(name);
             if (leader != null) {
-                leader.events().onRequest();
-                states.add(LockState.promise(leader));
+                leader.events().onApplicationRequest();
+                states.add(LockState.renderAndGrantValidity(leader));
             } else if (mutex != null) {
-                states.add(LockState.of(mutex));
+                states.add(LockState.render(mutex));
             } else {
-                states.add(Objects.requireNonNull(locks.sharded().get(name)).look());
+                states.add(Objects.requireNonNull(locks.sharded().get(name)).renderWithoutValidity());
             }
         }
-        call.answer(states);
+        call.respond(states);
     }
 
     /**
      * Wraps a Leader lock handler so that the route also serves Mutex locks. Those get their general state, which
      * grants no validity.
      */
-    private Consumer<Call> mutexOr(BiConsumer<Call, LeaderLock> action) {
+    private Consumer<Call> withMutexOrLeaderLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
-            Mutex mutex = locks.mutexes().get(call.parameter("lock"));
+            Mutex mutex = locks.mutexes().get(call.pathParameter("lock"));
             if (mutex == null) {
-                locks.leader(action).accept(call);
+                locks.withLeaderLock(action).accept(call);
             } else if (call.request().query() != null && call.query().contains("until")) {
-                throw new BadRequestException(locks.wrongMode(mutex.lock(), LockMode.Leader));
+                throw new BadRequestException(locks.wrongModeMessage(mutex.lock(), LockMode.Leader));
             } else {
-                Input.ofQuery(call);
-                call.answer(200, LockState.of(mutex));
+                RequestParams.parseQuery(call);
+                call.respond(200, LockState.render(mutex));
             }
         };
     }
 
-    private static void status(Call call, LeaderLock lock) {
-        Input.ofQuery(call);
-        call.answer(
-                200, LockState.of(lock.election(), lock.election().leadership()).put("validForMs", 0));
+    private static void handleStatus(Call call, LeaderLock lock) {
+        RequestParams.parseQuery(call);
+        call.respond(
+                200, LockState.render(lock.election(), lock.election().leadership()).put("validForMs", 0));
     }
 
     /**
      * Reports whether a standby that could do the work is waiting, which means one with a better priority than idle. A
      * pod whose workers are gone, or whose application has never requested the lock, does not count.
      */
-    private static void standby(Call call, LeaderLock lock) {
-        Input.ofQuery(call);
-        call.when(
+    private static void handleStandby(Call call, LeaderLock lock) {
+        RequestParams.parseQuery(call);
+        call.whenReady(
                 lock.election().isBetterWaiting(Standing.IDLE),
-                isWaiting -> call.answer(200, new JsonObject().put("hasStandby", isWaiting)));
+                isWaiting -> call.respond(200, new JsonObject().put("hasStandby", isWaiting)));
     }
 
     /**
@@ -107,11 +107,11 @@ final class LeaderRoutes {
      * the timeout expires. A worker's request never waits, because the worker might be frozen by the time of the
      * response.
      */
-    private static void state(Call call, LeaderLock lock) {
-        Election election = electionOf(call, lock);
-        Input query = Input.ofQuery(call, "until", "timeout");
-        Optional<String> until = query.text("until");
-        Optional<Duration> timeout = query.duration("timeout", Input.SHORTEST, Input.LONGEST_WAIT);
+    private static void handleState(Call call, LeaderLock lock) {
+        Election election = recordSupervisorAndGetElection(call, lock);
+        RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
+        Optional<String> until = query.optionalString("until");
+        Optional<Duration> timeout = query.optionalDuration("timeout", RequestParams.MIN_DURATION, RequestParams.MAX_WAIT);
         if (until.isEmpty() && timeout.isPresent()) {
             throw new BadRequestException("timeout is for ?until=held only");
         }
@@ -119,15 +119,15 @@ final class LeaderRoutes {
             throw new BadRequestException("until is \"" + until.get() + "\"; allowed: held");
         }
         if (until.isEmpty() || call.worker().isPresent()) {
-            poll(call, lock, _ -> 200);
-        } else if (call.mayWait()) {
-            lock.workers().onRequest(call);
-            Tick asked = election.now();
-            LockEvents.await(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_TIMEOUT), () -> {
+            respondToPoll(call, lock, _ -> 200);
+        } else if (call.tryStartWaiting()) {
+            lock.workers().recordAnonymousRequest(call);
+            Tick requestedAt = election.now();
+            ElectionEventDispatcher.longPoll(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
                 // Measure the wait before granting validity. The client adds the two, so a process pause between the
                 // two readings must not be counted.
-                long waited = election.now().leastSince(asked);
-                call.answer(200, LockState.promise(lock).put("waitedMs", waited / 1_000_000));
+                long waitedNanos = election.now().leastSince(requestedAt);
+                call.respond(200, LockState.renderAndGrantValidity(lock).put("waitedMs", waitedNanos / 1_000_000));
             });
         }
     }
@@ -135,124 +135,124 @@ final class LeaderRoutes {
     /**
      * Returns the lock's election, after recording that holdfast-run supervises the application if the request says so.
      */
-    private static Election electionOf(Call call, LeaderLock lock) {
+    private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
             lock.election().supervise();
-            lock.workers().state().onSupervisor(call.reportsFailedStart());
+            lock.workers().stateMachine().onSupervisor(call.hasChildFailedToStart());
         }
         return lock.election();
     }
 
-    private static void held(Call call, LeaderLock lock) {
-        Input.ofQuery(call);
-        poll(call, lock, leadership -> switch (leadership) {
+    private static void handleHeld(Call call, LeaderLock lock) {
+        RequestParams.parseQuery(call);
+        respondToPoll(call, lock, leadership -> switch (leadership) {
             case Leadership.Leading _ -> 200;
             case Leadership.Following _, Leadership.Stopping _ -> 423;
             case Leadership.NoQuorum _, Leadership.Starting _ -> 503;
         });
     }
 
-    private static void poll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
+    private static void respondToPoll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
         if (call.worker().isEmpty()) {
-            lock.events().onRequest();
-            lock.workers().onRequest(call);
+            lock.events().onApplicationRequest();
+            lock.workers().recordAnonymousRequest(call);
         }
         Optional<Workers.Response> polled =
-                call.worker().map(worker -> lock.poll(worker.id(), worker.tokens(), call.runsOnce()));
-        Leadership leadership = polled.map(it -> LockWorkers.view(lock.election(), it.validity()))
-                .orElseGet(lock::promise);
-        JsonObject json = LockState.of(lock.election(), leadership);
-        polled.ifPresent(it -> LockState.addTimings(json, lock.election(), it.pollAfter()));
+                call.worker().map(worker -> lock.poll(worker.id(), worker.tokens(), call.isSingleTermRun()));
+        Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validity()))
+                .orElseGet(lock::grantValidity);
+        JsonObject json = LockState.render(lock.election(), leadership);
+        polled.ifPresent(it -> LockState.addTimingFields(json, lock.election(), it.pollAfter()));
         if (call.isFromSupervisor()) {
-            lock.whyUnhealthy().get().ifPresent(why -> json.put("unhealthy", why));
+            lock.unhealthyReason().get().ifPresent(why -> json.put("unhealthy", why));
         }
-        call.answer(status.applyAsInt(leadership), json);
+        call.respond(status.applyAsInt(leadership), json);
     }
 
-    private static void resign(Call call, LeaderLock lock) {
-        Election election = electionOf(call, lock);
-        Input.ofQuery(call);
-        Input body = Input.ofBody(
+    private static void handleResign(Call call, LeaderLock lock) {
+        Election election = recordSupervisorAndGetElection(call, lock);
+        RequestParams.parseQuery(call);
+        RequestParams body = RequestParams.parseBody(
                 call,
                 "{}, {\"standDown\":\"30s\"} or {\"fencingToken\":1795464394776221}",
                 "fencingToken",
                 "standDown");
-        Optional<Long> token = body.number("fencingToken");
-        Optional<Duration> standDown = body.duration("standDown", Input.SHORTEST, LONGEST_STAND_DOWN);
+        Optional<Long> token = body.optionalLong("fencingToken");
+        Optional<Duration> standDown = body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN);
         Problem conflict = new Problem(
                 409,
                 "Conflict",
-                call.sender() + " does not hold " + election.lock()
-                        + token.map(its -> " with fencing token " + its).orElse(""));
+                call.describeSender() + " does not hold " + election.lock()
+                        + token.map(fencingToken -> " with fencing token " + fencingToken).orElse(""));
         LockWorkers workers = lock.workers();
-        Supplier<Optional<Duration>> ofPod = () -> workers.standDown(call, standDown);
+        Supplier<Optional<Duration>> podStandDown = () -> workers.standDown(call, standDown);
         CompletableFuture<Boolean> leaving = token.map(
-                        its -> lock.resign(call.workerId(), its, call.reportsKill(), ofPod))
+                        fencingToken -> lock.resign(call.workerId(), fencingToken, call.wasChildKilled(), podStandDown))
                 .orElseGet(() -> workers.mayHandOver(call, election)
-                        ? election.handOver(ofPod.get())
+                        ? election.handOver(podStandDown.get())
                         : CompletableFuture.completedFuture(false));
-        call.when(leaving, wasLeading -> {
+        call.whenReady(leaving, wasLeading -> {
             if (wasLeading) {
-                call.answer(
+                call.respond(
                         token.isPresent() ? 200 : 202,
-                        LockState.of(election, workers.afterResignation(call).apply(election)));
+                        LockState.render(election, workers.leadershipAfterResignation(call).apply(election)));
             } else {
-                call.refuse(conflict);
+                call.reject(conflict);
             }
         });
     }
 
-    private static void events(Call call, LeaderLock lock) {
-        Input.ofQuery(call);
+    private static void handleEvents(Call call, LeaderLock lock) {
+        RequestParams.parseQuery(call);
         if (call.worker().isPresent()) {
             // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
             // until the application watches the lock.
             lock.events().listen(call, () -> {});
-            lock.workers().stream(call, call.worker().get().id());
-        } else if (call.mayWait()) {
-            lock.workers().onRequest(call);
-            EventStream stream = new EventStream(call, new StateEvents(lock));
-            lock.events().listen(call, stream::poke);
+            lock.workers().serveDedicatedStream(call, call.worker().get().id());
+        } else if (call.tryStartWaiting()) {
+            lock.workers().recordAnonymousRequest(call);
+            EventStream stream = new EventStream(call, new LeaderEventSource(lock));
+            lock.events().listen(call, stream::sendIfChanged);
             stream.start();
         }
     }
 
     /**
      * Produces the server-sent events of a Leader lock. Each event is named after the latest state change, and changes
-     * that have already been reverted are skipped. After an event with {@code held}, only a slow client can miss the
+     * that have already been reverted are skipped. After an event with {@code handleHeld}, only a slow client can miss the
      * {@code lost} event, because the election waits until it has been written.
      */
-    private record StateEvents(LeaderLock lock) implements EventStream.Source {
+    private record LeaderEventSource(LeaderLock lock) implements EventStream.Source {
 
         @Override
-        public State state(boolean isSent) {
+        public State state(boolean willBeSent) {
             Election election = lock.election();
-            JsonObject json = LockState.of(election, isSent ? lock.promise() : election.leadership());
+            JsonObject json = LockState.render(election, willBeSent ? lock.grantValidity() : election.leadership());
             return new State(json, lock.events().isAtRisk() && json.getBoolean("held"));
         }
 
         @Override
-        public Optional<String> event(@Nullable State before, State now) {
+        public Optional<String> eventName(@Nullable State before, State current) {
             if (before == null) {
                 return Optional.of("state");
             }
-            if (!isSame("fencingToken", before, now)) {
-                return Optional.of(now.isHeld() ? "acquired" : "lost");
+            if (!isFieldUnchanged("fencingToken", before, current)) {
+                return Optional.of(current.isHeld() ? "acquired" : "lost");
             }
-            if (!isSame("handingOver", before, now)) {
+            if (!isFieldUnchanged("handingOver", before, current)) {
                 return Optional.of("handing-over");
             }
-            if (before.isAtRisk() != now.isAtRisk()) {
-                return Optional.of(now.isAtRisk() ? "at-risk" : "state");
+            if (before.isAtRisk() != current.isAtRisk()) {
+                return Optional.of(current.isAtRisk() ? "at-risk" : "state");
             }
-            if (hasQuorum(before) != hasQuorum(now)) {
-                return Optional.of(hasQuorum(now) ? "state" : "no-quorum");
+            if (hasQuorum(before) != hasQuorum(current)) {
+                return Optional.of(hasQuorum(current) ? "state" : "no-quorum");
             }
-            return isSame("holder", before, now) ? Optional.empty() : Optional.of("holder-changed");
+            return isFieldUnchanged("holder", before, current) ? Optional.empty() : Optional.of("holder-changed");
         }
 
-        private static boolean isSame(String field, State before, State now) {
-            return Objects.equals(before.json().getValue(field), now.json().getValue(field));
+        private static boolean isFieldUnchanged(String field, State before, State current) {
+            return Objects.equals(before.json().getValue(field), current.json().getValue(field));
         }
 
         private static boolean hasQuorum(State state) {

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseRoutes {
 
-    private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
-    private static final Set<String> LISTED = Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
+    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
+    private static final Set<String> LIST_RESPONSE_FIELDS = Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
     private final Leases leases;
 
@@ -37,37 +37,37 @@ final class LeaseRoutes {
         this.leases = leases;
     }
 
-    void addTo(Routes routes) {
-        routes.list("/v1/leases", this::list)
-                .get("/v1/leases/:leaseId", onLease((call, lease) -> {
-                    Input.ofQuery(call);
-                    answer(call, lease, json(lease));
+    void registerRoutes(Routes routes) {
+        routes.getForMonitoring("/v1/leases", this::handleList)
+                .get("/v1/leases/:leaseId", withLease((call, lease) -> {
+                    RequestParams.parseQuery(call);
+                    respondWithLease(call, lease, toJson(lease));
                 }))
-                .delete("/v1/leases/:leaseId", onLease((call, lease) -> release(call, lease, keepForInQuery(call))))
-                .post("/v1/leases/:leaseId/release", onLease(LeaseRoutes::releaseByPost))
-                .post("/v1/leases/:leaseId/renew", onLease(LeaseRoutes::renew));
+                .delete("/v1/leases/:leaseId", withLease((call, lease) -> release(call, lease, parseKeepForFromQuery(call))))
+                .post("/v1/leases/:leaseId/release", withLease(LeaseRoutes::releaseByPost))
+                .post("/v1/leases/:leaseId/renew", withLease(LeaseRoutes::handleRenew));
     }
 
     /**
      * Lists the keys that this pod holds. It grants no validity, so it never delays a hand-over. Lease ids are omitted,
      * because anyone who knows an id can release that lease.
      */
-    private void list(Call call) {
-        Optional<String> lock = Input.ofQuery(call, "lock").text("lock");
+    private void handleList(Call call) {
+        Optional<String> lock = RequestParams.parseQuery(call, "lock").optionalString("lock");
         List<JsonObject> held = leases.held().stream()
                 .filter(lease -> lock.map(lease.lock()::equals).orElse(true))
                 .sorted(Comparator.comparing(KeyLease::lock)
                         .thenComparing(lease -> lease.key().text()))
-                .map(lease -> json(lease, lease.validFor()))
+                .map(lease -> toJson(lease, lease.validFor()))
                 .filter(state -> state.getBoolean("held"))
                 .toList();
-        held.forEach(state -> state.fieldNames().retainAll(LISTED));
-        call.answer(200, new JsonObject().put("leases", new JsonArray(held)));
+        held.forEach(state -> state.fieldNames().retainAll(LIST_RESPONSE_FIELDS));
+        call.respond(200, new JsonObject().put("leases", new JsonArray(held)));
     }
 
-    private Consumer<Call> onLease(BiConsumer<Call, Grant> action) {
+    private Consumer<Call> withLease(BiConsumer<Call, Grant> action) {
         return call -> {
-            String id = call.parameter("leaseId");
+            String id = call.pathParameter("leaseId");
             Optional<Grant> lease = leases.find(id);
             if (lease.isPresent()) {
                 lease.get().confirm();
@@ -76,9 +76,9 @@ final class LeaseRoutes {
                 }
                 action.accept(call, lease.get());
             } else if (Leases.isId(id)) {
-                call.refuse(gone(leases.ending(id)));
+                call.reject(leaseGoneProblem(leases.ending(id)));
             } else {
-                call.refuse(Problem.notFound("no lease has such an id; use the leaseId that acquire answered"));
+                call.reject(Problem.notFound("no lease has such an id; use the leaseId that acquire answered"));
             }
         };
     }
@@ -88,20 +88,20 @@ final class LeaseRoutes {
      * body, like the other POST routes, or from the query, like DELETE.
      */
     private static void releaseByPost(Call call, Grant lease) {
-        Optional<Duration> inQuery = keepForInQuery(call);
-        Optional<Duration> inBody = keepFor(Input.ofBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
+        Optional<Duration> inQuery = parseKeepForFromQuery(call);
+        Optional<Duration> inBody = parseKeepFor(RequestParams.parseBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
         if (inQuery.isPresent() && inBody.isPresent()) {
             throw new BadRequestException("keepFor is in both the query and the body; give it once");
         }
         release(call, lease, inBody.or(() -> inQuery));
     }
 
-    private static Optional<Duration> keepForInQuery(Call call) {
-        return keepFor(Input.ofQuery(call, "keepFor"));
+    private static Optional<Duration> parseKeepForFromQuery(Call call) {
+        return parseKeepFor(RequestParams.parseQuery(call, "keepFor"));
     }
 
-    private static Optional<Duration> keepFor(Input input) {
-        return input.duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
+    private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
+        return requestParams.optionalDuration("keepFor", MIN_KEEP_FOR, KeyLease.LONGEST_KEPT);
     }
 
     /**
@@ -109,13 +109,13 @@ final class LeaseRoutes {
      * that, another holder can acquire the key, unless {@code keepFor} blocks it.
      */
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
-        call.when(
-                call.reportsKill() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
+        call.whenReady(
+                call.wasChildKilled() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
                 release -> {
                     if (release == ReleaseResult.NOT_HELD) {
-                        call.refuse(gone(lease.ending()));
+                        call.reject(leaseGoneProblem(lease.ending()));
                     } else if (release == ReleaseResult.UNCONFIRMED && keepFor.isPresent()) {
-                        call.refuse(Problem.unavailable(
+                        call.reject(Problem.unavailable(
                                 "the key is released, but too few Redis nodes have confirmed keepFor;"
                                         + " another caller may acquire the key when its lease has expired"));
                     } else {
@@ -124,42 +124,42 @@ final class LeaseRoutes {
                 });
     }
 
-    private static void renew(Call call, Grant lease) {
-        Input.ofQuery(call);
-        Optional<Duration> leaseDuration = Input.ofBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration")
+    private static void handleRenew(Call call, Grant lease) {
+        RequestParams.parseQuery(call);
+        Optional<Duration> leaseDuration = RequestParams.parseBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration")
                 .leaseDuration(LeaseTiming.LONGEST);
-        call.when(
+        call.whenReady(
                 lease.renew(leaseDuration),
-                renewal -> answer(
+                renewal -> respondWithLease(
                         call,
                         lease,
-                        withMaxHold(json(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
+                        addMaxHold(toJson(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
     }
 
-    private static void answer(Call call, Grant lease, JsonObject state) {
+    private static void respondWithLease(Call call, Grant lease, JsonObject state) {
         if (state.getBoolean("held")) {
-            call.answer(200, state);
+            call.respond(200, state);
         } else {
-            call.refuse(gone(lease.ending()));
+            call.reject(leaseGoneProblem(lease.ending()));
         }
     }
 
     /**
      * Renders a lease for a response, and grants validity. A hand-over then waits until {@code validForMs} has passed.
      */
-    private static JsonObject json(Grant lease) {
+    private static JsonObject toJson(Grant lease) {
         Duration validFor = lease.promise();
         if (lease instanceof KeyLease key) {
-            return json(key, validFor);
+            return toJson(key, validFor);
         }
-        return withTokens(new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock()), lease)
+        return addFencingTokens(new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock()), lease)
                 .put("held", validFor.isPositive())
                 .put("validForMs", validFor.toMillis())
                 .put("autoRenew", lease.terms().autoRenew())
                 .put("since", lease.since().truncatedTo(ChronoUnit.MILLIS).toString());
     }
 
-    static JsonObject withTokens(JsonObject json, Grant lease) {
+    static JsonObject addFencingTokens(JsonObject json, Grant lease) {
         return switch (lease) {
             case KeyLease key -> json.put("fencingToken", key.fencingToken());
             case KeyGroup group -> {
@@ -174,14 +174,14 @@ final class LeaseRoutes {
      * Adds {@code maxHoldMs} to the response for a single key, so that a client that reacquires the key can enforce the
      * same limit.
      */
-    static JsonObject withMaxHold(JsonObject json, Grant lease) {
+    static JsonObject addMaxHold(JsonObject json, Grant lease) {
         if (lease instanceof KeyLease key) {
             key.maxHold().ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
         }
         return json;
     }
 
-    private static JsonObject json(KeyLease lease, Duration validFor) {
+    private static JsonObject toJson(KeyLease lease, Duration validFor) {
         boolean held = validFor.isPositive();
         JsonObject json = new JsonObject()
                 .put("leaseId", lease.id())
@@ -197,7 +197,7 @@ final class LeaseRoutes {
         return json;
     }
 
-    private static Problem gone(Optional<Ending> why) {
+    private static Problem leaseGoneProblem(Optional<Ending> why) {
         String explained = why.map(known -> switch (known) {
                     case RELEASED -> "it was released";
                     case EXPIRED ->
@@ -221,37 +221,37 @@ final class LeaseRoutes {
      * connection, and the sidecar releases the key immediately. Call it on the call's event loop, with a key that was
      * just acquired.
      */
-    static void hold(Call call, KeyLease lease) {
-        EventStream stream = new EventStream(call, new StateEvents(lease));
+    static void holdWhileStreaming(Call call, KeyLease lease) {
+        EventStream stream = new EventStream(call, new LeaseEventSource(lease));
         Runnable update = () -> {
-            stream.poke();
+            stream.sendIfChanged();
             if (lease.ending().isPresent()) {
                 stream.finish();
             }
         };
-        lease.observe(() -> call.onEventLoop(update));
-        call.atEnd(() -> lease.release(Optional.empty()));
+        lease.observe(() -> call.runOnEventLoop(update));
+        call.onCompletion(() -> lease.release(Optional.empty()));
         stream.start();
         update.run();
     }
 
-    private record StateEvents(KeyLease lease) implements EventStream.Source {
+    private record LeaseEventSource(KeyLease lease) implements EventStream.Source {
 
         @Override
-        public State state(boolean isSent) {
-            return new State(json(lease, isSent ? lease.promise() : lease.validFor()), lease.isAtRisk());
+        public State state(boolean willBeSent) {
+            return new State(toJson(lease, willBeSent ? lease.promise() : lease.validFor()), lease.isAtRisk());
         }
 
         @Override
-        public Optional<String> event(@Nullable State before, State now) {
+        public Optional<String> eventName(@Nullable State before, State current) {
             if (before == null) {
-                return Optional.of(now.isHeld() ? "acquired" : "lost");
+                return Optional.of(current.isHeld() ? "acquired" : "lost");
             }
-            if (before.isHeld() != now.isHeld()) {
+            if (before.isHeld() != current.isHeld()) {
                 return Optional.of("lost");
             }
-            if (before.isAtRisk() != now.isAtRisk()) {
-                return Optional.of(now.isAtRisk() ? "at-risk" : "state");
+            if (before.isAtRisk() != current.isAtRisk()) {
+                return Optional.of(current.isAtRisk() ? "at-risk" : "state");
             }
             return Optional.empty();
         }

@@ -21,7 +21,7 @@ final class LockState {
     private static final Clock WALL_CLOCK = Clock.systemUTC();
 
     /** The clock skew that is tolerated between the hosts of a cluster. */
-    private static final Duration CLOCKS_DIFFER = Duration.ofMinutes(1);
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(1);
 
     private LockState() {}
 
@@ -29,8 +29,8 @@ final class LockState {
      * Renders a Leader lock for a response, and grants validity. A hand-over then waits until {@code validForMs} has
      * passed.
      */
-    static JsonObject promise(LeaderLock lock) {
-        return of(lock.election(), lock.promise());
+    static JsonObject renderAndGrantValidity(LeaderLock lock) {
+        return render(lock.election(), lock.grantValidity());
     }
 
     /**
@@ -39,25 +39,25 @@ final class LockState {
      * @param leadership from {@link Election#promise} if the application will rely on this state, and otherwise from
      *     {@link Election#leadership}
      */
-    static JsonObject of(Election election, Leadership leadership) {
+    static JsonObject render(Election election, Leadership leadership) {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("mode", "Leader");
         election.cluster().ifPresent(own -> json.put("cluster", own));
-        boolean isShared = election.cluster().isPresent();
+        boolean isMultiCluster = election.cluster().isPresent();
         switch (leadership) {
             case Leadership.Leading leading -> {
-                addTerm(json.put("state", "Leading").put("held", true), election, leading);
-                json.put("holder", named(election.holder(), isShared).put("since", text(leading.since())));
+                addTermFields(json.put("state", "Leading").put("held", true), election, leading);
+                json.put("holder", holderNameJson(election.holder(), isMultiCluster).put("since", formatTimestamp(leading.since())));
             }
-            case Leadership.Starting _ -> notHeld(json, "Starting", null);
-            case Leadership.Stopping _ -> notHeld(json, "Stopping", null);
-            case Leadership.Following(var holder) -> notHeld(json, "Following", holder(holder, isShared));
-            case Leadership.NoQuorum(var holder) -> notHeld(json, "NoQuorum", holder(holder, isShared));
+            case Leadership.Starting _ -> addNotHeldFields(json, "Starting", null);
+            case Leadership.Stopping _ -> addNotHeldFields(json, "Stopping", null);
+            case Leadership.Following(var holder) -> addNotHeldFields(json, "Following", holderJson(holder, isMultiCluster));
+            case Leadership.NoQuorum(var holder) -> addNotHeldFields(json, "NoQuorum", holderJson(holder, isMultiCluster));
         }
-        return json.put("quorum", quorum(election.nodes(), election.quorum()));
+        return json.put("quorum", quorumJson(election.nodes(), election.quorum()));
     }
 
     /** Adds the fields of the leader's term: fencing token, validity, slot and hand-over flag. */
-    static void addTerm(JsonObject json, Election election, Leadership.Leading leading) {
+    static void addTermFields(JsonObject json, Election election, Leadership.Leading leading) {
         json.put("fencingToken", leading.fencingToken())
                 .put("validForMs", leading.validFor().toMillis());
         if (election.holders() > 1 || leading.slot() > 0) {
@@ -69,22 +69,22 @@ final class LockState {
     }
 
     /** Adds the timing fields that every response to a worker's poll contains. */
-    static JsonObject addTimings(JsonObject json, Election election, Duration pollAfter) {
+    static JsonObject addTimingFields(JsonObject json, Election election, Duration pollAfter) {
         return json.put("pollAfterMs", pollAfter.toMillis())
                 .put("leaseDurationMs", election.settings().leaseDuration().toMillis())
                 .put("handOverTimeoutMs", election.handOverTimeout().toMillis());
     }
 
     /** Renders a Mutex lock. It is never shown as held, because applications hold only its keys. */
-    static JsonObject of(Mutex mutex) {
-        boolean hasQuorum = voting(mutex.nodes()) >= mutex.quorum();
+    static JsonObject render(Mutex mutex) {
+        boolean hasQuorum = countVotingNodes(mutex.nodes()) >= mutex.quorum();
         String state = mutex.isStopping() ? "Stopping" : hasQuorum ? "Serving" : "NoQuorum";
         JsonObject json = new JsonObject().put("lock", mutex.lock()).put("mode", "Mutex");
         mutex.cluster().ifPresent(own -> json.put("cluster", own));
-        return notHeld(json, state, null).put("quorum", quorum(mutex.nodes(), mutex.quorum()));
+        return addNotHeldFields(json, state, null).put("quorum", quorumJson(mutex.nodes(), mutex.quorum()));
     }
 
-    private static JsonObject notHeld(JsonObject json, String state, @Nullable JsonObject holder) {
+    private static JsonObject addNotHeldFields(JsonObject json, String state, @Nullable JsonObject holder) {
         return json.put("state", state)
                 .put("held", false)
                 .putNull("fencingToken")
@@ -92,14 +92,14 @@ final class LockState {
                 .put("holder", holder);
     }
 
-    static JsonObject quorum(List<NodeStatus> nodes, int needed) {
+    static JsonObject quorumJson(List<NodeStatus> nodes, int needed) {
         return new JsonObject()
                 .put("nodes", nodes.size())
-                .put("reachable", voting(nodes))
+                .put("reachable", countVotingNodes(nodes))
                 .put("needed", needed);
     }
 
-    static int voting(List<NodeStatus> nodes) {
+    static int countVotingNodes(List<NodeStatus> nodes) {
         int voting = 0;
         for (NodeStatus node : nodes) {
             voting += node.state() == NodeStatus.State.VOTING ? 1 : 0;
@@ -112,28 +112,28 @@ final class LockState {
      * time in microseconds, and is precise enough for display. After a host with a fast clock has acquired the lock,
      * later tokens are ahead of the wall time. If a token is a minute or more ahead, {@code since} is null.
      */
-    static JsonObject holder(Holder holder, boolean isShared) {
+    static JsonObject holderJson(Holder holder, boolean isMultiCluster) {
         Instant since = Instant.EPOCH.plus(holder.token(), ChronoUnit.MICROS);
         boolean isKnown =
-                holder.token() > 0 && since.isBefore(WALL_CLOCK.instant().plus(CLOCKS_DIFFER));
-        return named(holder.pod(), isShared).put("since", isKnown ? text(since) : null);
+                holder.token() > 0 && since.isBefore(WALL_CLOCK.instant().plus(MAX_CLOCK_SKEW));
+        return holderNameJson(holder.pod(), isMultiCluster).put("since", isKnown ? formatTimestamp(since) : null);
     }
 
-    static @Nullable JsonObject holder(Optional<Holder> holder, boolean isShared) {
-        return holder.map(one -> holder(one, isShared)).orElse(null);
+    static @Nullable JsonObject holderJson(Optional<Holder> holder, boolean isMultiCluster) {
+        return holder.map(one -> holderJson(one, isMultiCluster)).orElse(null);
     }
 
     /**
      * Renders a holder's name as stored in Redis. It is split into pod and cluster only if several clusters share the
      * lock, because a plain pod name may contain dots too.
      */
-    private static JsonObject named(String name, boolean isShared) {
-        return isShared
+    private static JsonObject holderNameJson(String name, boolean isMultiCluster) {
+        return isMultiCluster
                 ? new JsonObject().put("pod", Sharing.podOf(name)).put("cluster", Sharing.clusterOf(name))
                 : new JsonObject().put("pod", name);
     }
 
-    private static String text(Instant since) {
+    private static String formatTimestamp(Instant since) {
         return since.truncatedTo(ChronoUnit.MILLIS).toString();
     }
 }

@@ -37,44 +37,44 @@ final class LockWorkers implements WorkerHost {
      * An effectively infinite stall timeout for a worker's event stream. The connection of a frozen worker must stay
      * open, because only its closing shows that the worker has been killed.
      */
-    static final Duration NO_TIMEOUT = Duration.ofDays(3650);
+    static final Duration NO_STALL_TIMEOUT = Duration.ofDays(3650);
 
     /**
      * The maximum stand-down after a worker resigns while other workers of this pod want the lock. Other pods still get
      * this head start, because this pod's other workers may be about to exit too.
      */
-    private static final Duration HEAD_START = Duration.ofMillis(500);
+    private static final Duration OTHER_PODS_HEAD_START = Duration.ofMillis(500);
 
     /**
      * For this many standby checks, one per second, a CPU-starved pod hands over only to a pod that is not starved.
      * Starvation makes workers look unresponsive, so two starved pods would otherwise pass their locks back and forth,
      * which takes all their CPU.
      */
-    private static final int CHECKS_WHILE_STARVED = 30;
+    private static final int MAX_STARVED_STANDBY_CHECKS = 30;
 
     private final Context context;
-    private final BooleanSupplier lacksCpu;
+    private final BooleanSupplier isCpuStarved;
     private final Supplier<List<Election>> elections;
     private final Optional<Shards> shards;
     private final Consumer<WorkerReport> onReport;
-    private final Election first;
-    private final long origin;
+    private final Election firstElection;
+    private final long clockOriginNanos;
     private final Workers workers;
 
     /** The worker id for each event stream that a single worker has opened as its dedicated connection. */
-    private final Map<EventStream, String> streams = new HashMap<>();
+    private final Map<EventStream, String> workerIdsByStream = new HashMap<>();
 
     /**
      * The callbacks that ask a worker to poll, one for each worker that uses the shared {@link ProcessStream} of its
      * process.
      */
-    private final Set<Runnable> wakers = new HashSet<>();
+    private final Set<Runnable> wakeCallbacks = new HashSet<>();
 
-    private long wakeUps;
-    private int standbyChecks;
-    private boolean isChecking;
-    private long timer = -1;
-    private long timerAt = Long.MAX_VALUE;
+    private long wakeUpSequence;
+    private int starvedStandbyCheckCount;
+    private boolean isStandbyCheckInFlight;
+    private long updateTimerId = -1;
+    private long updateDeadlineNanos = Long.MAX_VALUE;
 
     /**
      * Creates the adapter. Call it after saved terms are resumed, on the thread that starts the server.
@@ -89,43 +89,43 @@ final class LockWorkers implements WorkerHost {
         this.context = context;
         this.elections = elections;
         this.shards = shards;
-        this.lacksCpu = settings.lacksCpu();
-        this.first = elections.get().getFirst();
-        this.origin = first.now().monotonic();
-        String lock = shards.map(Shards::lock).orElseGet(first::lock);
+        this.isCpuStarved = settings.isCpuStarved();
+        this.firstElection = elections.get().getFirst();
+        this.clockOriginNanos = firstElection.now().monotonic();
+        String lock = shards.map(Shards::lock).orElseGet(firstElection::lock);
         this.onReport = report -> settings.onReport().accept(lock, report);
         this.workers = new Workers(
-                shards.isPresent() ? Workers.Kind.SHARDS : settings.ofLeaderLocks(),
+                shards.isPresent() ? Workers.Kind.SHARDS : settings.leaderLockKind(),
                 this,
                 settings.histories().getOrDefault(lock, WorkerReport.History.NONE));
-        later(workers::update);
+        runLater(workers::update);
     }
 
     /** Creates the adapter for a Leader lock. Call it before the election starts. */
     static LockWorkers of(Context context, Election election, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, () -> List.of(election), Optional.empty(), settings);
-        workers.follow(election);
+        workers.observeElection(election);
         return workers;
     }
 
     /** Creates the adapter for a Shards lock. Call it before the shards start. */
     static LockWorkers of(Context context, Shards shards, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, shards::elections, Optional.of(shards), settings);
-        shards.forEachElection((election, _) -> workers.follow(election));
+        shards.forEachElection((election, _) -> workers.observeElection(election));
         return workers;
     }
 
-    private void follow(Election election) {
+    private void observeElection(Election election) {
         election.observe(event -> {
             switch (event) {
                 case ElectionEvent.Acquired _, ElectionEvent.HandingOver _, ElectionEvent.Lost _ ->
-                    later(workers::update);
+                    runLater(workers::update);
                 default -> {}
             }
         });
     }
 
-    Workers state() {
+    Workers stateMachine() {
         assert Context.isOnEventLoopThread();
         return workers;
     }
@@ -134,11 +134,11 @@ final class LockWorkers implements WorkerHost {
      * Checks the limit on workers per lock. If the request's worker would exceed it, responds with status 429 and
      * returns false.
      */
-    boolean admits(Call call) {
+    boolean admitOrReject(Call call) {
         boolean admits =
                 call.worker().map(worker -> workers.admits(worker.id())).orElse(true);
         if (!admits) {
-            call.refuse(new Problem(
+            call.reject(new Problem(
                     429,
                     "Too Many Requests",
                     "a lock has at most " + Workers.MOST + " workers; send the same id with each request of a worker"));
@@ -150,9 +150,9 @@ final class LockWorkers implements WorkerHost {
      * Records a request without a worker id as demand for this Leader lock, until the call completes. Does nothing for
      * a worker's request.
      */
-    void onRequest(Call call) {
+    void recordAnonymousRequest(Call call) {
         if (call.worker().isEmpty()) {
-            call.atEnd(workers.onClaim());
+            call.onCompletion(workers.onClaim());
         }
     }
 
@@ -160,7 +160,7 @@ final class LockWorkers implements WorkerHost {
      * Returns the leadership state for a request without a worker id, and grants validity. If a worker has the term,
      * the validity may be capped, so that a health check cannot keep the lock for a frozen worker.
      */
-    Leadership promise(Election election) {
+    Leadership grantAnonymousValidity(Election election) {
         return election.term()
                 .flatMap(workers::limitWithoutId)
                 .map(election::promise)
@@ -171,15 +171,15 @@ final class LockWorkers implements WorkerHost {
      * Returns the leadership state as one worker sees it, given that worker's validity for each term. If this pod leads
      * but the worker has no validity for the term, the worker is shown as a standby, with its own pod as the holder.
      */
-    static Leadership view(Election election, Map<ActiveTerm, Duration> validity) {
-        Leadership now = election.leadership();
-        if (!(now instanceof Leadership.Leading it)) {
-            return now;
+    static Leadership leadershipForWorker(Election election, Map<ActiveTerm, Duration> validity) {
+        Leadership current = election.leadership();
+        if (!(current instanceof Leadership.Leading it)) {
+            return current;
         }
-        return term(election, it.fencingToken())
+        return findTerm(election, it.fencingToken())
                 .map(validity::get)
                 .filter(Duration::isPositive)
-                .map(validFor -> shorter(validFor, it.validFor()))
+                .map(validFor -> min(validFor, it.validFor()))
                 .<Leadership>map(validFor ->
                         new Leadership.Leading(it.fencingToken(), it.slot(), validFor, it.since(), it.handingOver()))
                 .orElseGet(
@@ -190,9 +190,9 @@ final class LockWorkers implements WorkerHost {
      * Returns a function that gives the leadership state for the response to a resignation. A worker sees only its
      * remaining validity, and is not assigned a new term.
      */
-    Function<Election, Leadership> afterResignation(Call call) {
+    Function<Election, Leadership> leadershipAfterResignation(Call call) {
         var own = call.worker().map(worker -> workers.validityOf(worker.id()));
-        return election -> own.isPresent() ? view(election, own.get()) : promise(election);
+        return election -> own.isPresent() ? leadershipForWorker(election, own.get()) : grantAnonymousValidity(election);
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
@@ -205,17 +205,17 @@ final class LockWorkers implements WorkerHost {
      * assigned to that worker, and true for a request without a worker id.
      */
     boolean resign(Optional<String> worker, Election election, long token) {
-        return worker.map(id -> workers.resign(id, term(election, token))).orElse(true);
+        return worker.map(id -> workers.resign(id, findTerm(election, token))).orElse(true);
     }
 
     /**
      * Records that the calling worker resigns this shard, which may count as a failure of its work. Returns false if
      * the pod should now accept no more shards. For a request without a worker id, it always returns true.
      */
-    boolean takesShardsAfter(Call call, Election election, int shard, long token) {
+    boolean recordShardResignation(Call call, Election election, int shard, long token) {
         call.worker()
                 .ifPresent(worker ->
-                        term(election, token).ifPresent(term -> workers.onShardResigning(worker.id(), shard, term)));
+                        findTerm(election, token).ifPresent(term -> workers.onShardResigning(worker.id(), shard, term)));
         return call.worker().isEmpty() || workers.takesShards();
     }
 
@@ -227,14 +227,14 @@ final class LockWorkers implements WorkerHost {
         boolean othersWait = call.worker()
                 .filter(worker -> workers.isWantedByOthers(worker.id()))
                 .isPresent();
-        return othersWait ? Optional.of(shorter(requested.orElse(HEAD_START), HEAD_START)) : requested;
+        return othersWait ? Optional.of(min(requested.orElse(OTHER_PODS_HEAD_START), OTHER_PODS_HEAD_START)) : requested;
     }
 
-    private static Duration shorter(Duration one, Duration other) {
+    private static Duration min(Duration one, Duration other) {
         return one.compareTo(other) < 0 ? one : other;
     }
 
-    private static Optional<ActiveTerm> term(Election election, long token) {
+    private static Optional<ActiveTerm> findTerm(Election election, long token) {
         return election.term().filter(term -> term.fencingToken() == token);
     }
 
@@ -242,17 +242,17 @@ final class LockWorkers implements WorkerHost {
      * Serves a worker's dedicated event stream. Its events ask the worker to poll, and its closing shows that the
      * worker has exited.
      */
-    void stream(Call call, String worker) {
-        if (!call.mayWait()) {
+    void serveDedicatedStream(Call call, String worker) {
+        if (!call.tryStartWaiting()) {
             return;
         }
-        EventStream stream = new EventStream(call, new WakeUps(), NO_TIMEOUT);
-        HangUpWatch watch = HangUpWatch.of(call);
-        streams.put(stream, worker);
+        EventStream stream = new EventStream(call, new PollEventSource(), NO_STALL_TIMEOUT);
+        DisconnectDetector watch = DisconnectDetector.install(call);
+        workerIdsByStream.put(stream, worker);
         workers.onConnected(worker);
-        call.atEnd(() -> {
-            streams.remove(stream);
-            workers.onDisconnected(worker, watch.ending());
+        call.onCompletion(() -> {
+            workerIdsByStream.remove(stream);
+            workers.onDisconnected(worker, watch.closeReason());
         });
         stream.start();
     }
@@ -263,11 +263,11 @@ final class LockWorkers implements WorkerHost {
      * @param wake asks the worker to poll; must not call back into this object
      * @return the callback to run when the worker stops using that stream
      */
-    Consumer<Workers.Close> connect(String worker, Runnable wake) {
-        wakers.add(wake);
+    Consumer<Workers.Close> connectViaProcessStream(String worker, Runnable wake) {
+        wakeCallbacks.add(wake);
         workers.onConnected(worker);
         return close -> {
-            wakers.remove(wake);
+            wakeCallbacks.remove(wake);
             workers.onDisconnected(worker, close);
         };
     }
@@ -276,10 +276,10 @@ final class LockWorkers implements WorkerHost {
      * Closes a worker's dedicated event stream from the sidecar's side, after the worker has moved to the stream of its
      * process. If the worker closed it, that would signal that its work has ended.
      */
-    void endDedicatedConnection(String worker) {
-        if (streams.containsValue(worker)) {
-            Map.copyOf(streams).forEach((stream, its) -> {
-                if (its.equals(worker)) {
+    void closeDedicatedStream(String worker) {
+        if (workerIdsByStream.containsValue(worker)) {
+            Map.copyOf(workerIdsByStream).forEach((stream, streamWorker) -> {
+                if (streamWorker.equals(worker)) {
                     stream.finish();
                 }
             });
@@ -288,7 +288,7 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public long now() {
-        return first.now().monotonic() - origin;
+        return firstElection.now().monotonic() - clockOriginNanos;
     }
 
     @Override
@@ -298,21 +298,21 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public Duration leaseDuration() {
-        return first.settings().leaseDuration();
+        return firstElection.settings().leaseDuration();
     }
 
     @Override
     public Duration lockDelay() {
-        return first.settings().lockDelay();
+        return firstElection.settings().lockDelay();
     }
 
     @Override
     public void updateWithin(long nanos) {
-        if (now() + nanos < timerAt) {
-            timerAt = now() + nanos;
-            context.owner().cancelTimer(timer);
-            timer = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
-                timerAt = Long.MAX_VALUE;
+        if (now() + nanos < updateDeadlineNanos) {
+            updateDeadlineNanos = now() + nanos;
+            context.owner().cancelTimer(updateTimerId);
+            updateTimerId = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
+                updateDeadlineNanos = Long.MAX_VALUE;
                 workers.update();
             });
         }
@@ -324,23 +324,23 @@ final class LockWorkers implements WorkerHost {
      */
     @Override
     public void wakeWorkers() {
-        wakeUps++;
-        wakers.forEach(Runnable::run);
-        if (!streams.isEmpty()) {
-            later(() -> List.copyOf(streams.keySet()).forEach(EventStream::poke));
+        wakeUpSequence++;
+        wakeCallbacks.forEach(Runnable::run);
+        if (!workerIdsByStream.isEmpty()) {
+            runLater(() -> List.copyOf(workerIdsByStream.keySet()).forEach(EventStream::sendIfChanged));
         }
     }
 
     @Override
     public void checkForStandby(Consumer<Boolean> result) {
-        if (isChecking) {
+        if (isStandbyCheckInFlight) {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
-        isChecking = true;
-        boolean waitsForOwn = lacksCpu.getAsBoolean() && standbyChecks++ < CHECKS_WHILE_STARVED;
-        first.isBetterWaiting(waitsForOwn ? Standing.DEGRADED : Standing.FAILING)
-                .thenAccept(isWaiting -> later(() -> {
-                    isChecking = false;
+        isStandbyCheckInFlight = true;
+        boolean needsUnstarvedStandby = isCpuStarved.getAsBoolean() && starvedStandbyCheckCount++ < MAX_STARVED_STANDBY_CHECKS;
+        firstElection.isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
+                .thenAccept(isWaiting -> runLater(() -> {
+                    isStandbyCheckInFlight = false;
                     result.accept(isWaiting);
                 }));
     }
@@ -367,13 +367,13 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public void endSupervision() {
-        first.endSupervision();
+        firstElection.endSupervision();
     }
 
     @Override
     public void onReport(WorkerReport report) {
         if (!report.haveGone()) {
-            standbyChecks = 0;
+            starvedStandbyCheckCount = 0;
         } else if (shards.isPresent() && !hasResigned()) {
             standDown(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
@@ -387,7 +387,7 @@ final class LockWorkers implements WorkerHost {
         return shards.flatMap(Shards::obstacle).equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
 
-    private void later(Runnable task) {
+    private void runLater(Runnable task) {
         try {
             context.runOnContext(_ -> task.run());
         } catch (RejectedExecutionException _) {
@@ -395,15 +395,15 @@ final class LockWorkers implements WorkerHost {
         }
     }
 
-    private final class WakeUps implements EventStream.Source {
+    private final class PollEventSource implements EventStream.Source {
         @Override
-        public State state(boolean isSent) {
-            return new State(new JsonObject().put("sequence", wakeUps), false);
+        public State state(boolean willBeSent) {
+            return new State(new JsonObject().put("sequence", wakeUpSequence), false);
         }
 
         @Override
-        public Optional<String> event(@Nullable State before, State now) {
-            return now.equals(before) ? Optional.empty() : Optional.of("poll");
+        public Optional<String> eventName(@Nullable State before, State current) {
+            return current.equals(before) ? Optional.empty() : Optional.of("poll");
         }
 
         /**
@@ -411,7 +411,7 @@ final class LockWorkers implements WorkerHost {
          * comments would nearly double the wake-ups of both processes.
          */
         @Override
-        public boolean needsComments() {
+        public boolean needsKeepAlive() {
             return false;
         }
     }

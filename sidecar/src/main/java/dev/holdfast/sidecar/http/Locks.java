@@ -41,9 +41,9 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
                     election.lock(),
                     new LeaderLock(
                             election,
-                            new LockEvents(election),
+                            new ElectionEventDispatcher(election),
                             workers,
-                            () -> settings.whyUnhealthy().apply(election.lock())));
+                            () -> settings.unhealthyReason().apply(election.lock())));
         }
         mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
         sharded.forEach(shards ->
@@ -59,11 +59,11 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
     }
 
     /** Returns a route handler that looks up the Leader lock named in the path, and passes it to the action. */
-    Consumer<Call> leader(BiConsumer<Call, LeaderLock> action) {
-        return onLock(
+    Consumer<Call> withLeaderLock(BiConsumer<Call, LeaderLock> action) {
+        return withLock(
                 leaders,
                 (call, lock) -> {
-                    if (lock.workers().admits(call)) {
+                    if (lock.workers().admitOrReject(call)) {
                         action.accept(call, lock);
                     }
                 },
@@ -71,36 +71,36 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
     }
 
     /** Returns a route handler that looks up the Mutex lock named in the path, and passes it to the action. */
-    Consumer<Call> mutex(BiConsumer<Call, Mutex> action) {
-        return onLock(mutexes, action, LockMode.Mutex);
+    Consumer<Call> withMutex(BiConsumer<Call, Mutex> action) {
+        return withLock(mutexes, action, LockMode.Mutex);
     }
 
     /**
      * Returns a route handler that runs {@code action} if the path names a Shards lock, and {@code otherwise} if not.
      */
-    Consumer<Call> shardsOr(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
+    Consumer<Call> withShardsOrElse(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
         return call -> {
-            ShardState lock = sharded.get(call.parameter("lock"));
+            ShardState lock = sharded.get(call.pathParameter("lock"));
             if (lock == null) {
                 otherwise.accept(call);
-            } else if (lock.workers().admits(call)) {
+            } else if (lock.workers().admitOrReject(call)) {
                 action.accept(call, lock);
             }
         };
     }
 
-    private <T> Consumer<Call> onLock(Map<String, T> locks, BiConsumer<Call, T> action, LockMode mode) {
+    private <T> Consumer<Call> withLock(Map<String, T> locks, BiConsumer<Call, T> action, LockMode mode) {
         return call -> {
-            String name = call.parameter("lock");
+            String name = call.pathParameter("lock");
             T lock = locks.get(name);
             if (lock != null) {
                 action.accept(call, lock);
             } else if (sharded.containsKey(name)) {
-                call.refuse(Problem.notFound(wrongMode(name, mode)).withCode(ShardRoutes.HAS_SHARDS));
+                call.reject(Problem.notFound(wrongModeMessage(name, mode)).withCode(ShardRoutes.LOCK_HAS_SHARDS_CODE));
             } else if (names().contains(name)) {
-                call.refuse(Problem.notFound(wrongMode(name, mode)));
+                call.reject(Problem.notFound(wrongModeMessage(name, mode)));
             } else {
-                call.refuse(Problem.notFound("no lock \"" + name + "\" here; this pod has " + names()));
+                call.reject(Problem.notFound("no lock \"" + name + "\" here; this pod has " + names()));
             }
         };
     }
@@ -109,12 +109,12 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
      * Returns the error message for a request that needs a lock of a different mode. It also explains how to use the
      * lock, or which mode to declare.
      */
-    String wrongMode(String name, LockMode needed) {
+    String wrongModeMessage(String name, LockMode needed) {
         if (leaders.containsKey(name)) {
             return "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: " + needed;
         }
         String actual = sharded.containsKey(name)
-                ? ShardRoutes.advice(name)
+                ? ShardRoutes.usageHint(name)
                 : "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
                         + "/keys/KEY/acquire or GET …/hold";
         return "this call needs a lock with mode: " + needed + ", but " + actual;

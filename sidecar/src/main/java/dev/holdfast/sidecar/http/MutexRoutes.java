@@ -6,7 +6,7 @@ import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.http.Requests.Remembered;
+import dev.holdfast.sidecar.http.IdempotencyCache.CachedRequest;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Grant;
 import dev.holdfast.sidecar.mutex.Key;
@@ -30,8 +30,8 @@ import java.util.function.Consumer;
 final class MutexRoutes {
 
     private final Locks locks;
-    private final Requests requests = new Requests();
-    private final WaitingProcesses processes = new WaitingProcesses();
+    private final IdempotencyCache idempotencyCache = new IdempotencyCache();
+    private final FrozenClientCanceller waitersByProcess = new FrozenClientCanceller();
 
     MutexRoutes(Locks locks) {
         this.locks = locks;
@@ -41,56 +41,56 @@ final class MutexRoutes {
      * Registers the request id of a lease that a previous sidecar process acquired, so that a retry of that request
      * gets the same lease.
      */
-    void resume(Grant lease) {
+    void registerResumedLease(Grant lease) {
         Mutex mutex = locks.mutexes().get(lease.lock());
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
-            requests.remember(
-                    Digest.parse(lease.caller().digest()),
+            idempotencyCache.remember(
+                    CallerDigest.parse(lease.caller().digest()),
                     lease.terms(),
                     CompletableFuture.completedFuture(new Outcome.Acquired(lease)),
                     mutex::now);
         }
     }
 
-    void addTo(Routes routes) {
-        routes.get("/v1/locks/:lock/keys/:key", locks.mutex(MutexRoutes::inspect))
-                .post("/v1/locks/:lock/keys/:key/acquire", locks.mutex(this::acquire))
-                .post("/v1/locks/:lock/acquire", Call.LARGEST_BODY_WITH_KEYS, locks.mutex(this::acquireAll))
-                .get("/v1/locks/:lock/keys/:key/hold", locks.mutex(MutexRoutes::hold));
+    void registerRoutes(Routes routes) {
+        routes.get("/v1/locks/:lock/keys/:key", locks.withMutex(MutexRoutes::handleInspect))
+                .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::acquire))
+                .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquireAll))
+                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHold));
     }
 
-    private static Key key(Call call) {
-        return new Key(call.parameter("key"));
+    private static Key keyFromPath(Call call) {
+        return new Key(call.pathParameter("key"));
     }
 
-    private static void inspect(Call call, Mutex mutex) {
-        Input.ofQuery(call);
-        Key key = key(call);
-        call.when(mutex.inspect(key), slots -> {
+    private static void handleInspect(Call call, Mutex mutex) {
+        RequestParams.parseQuery(call);
+        Key key = keyFromPath(call);
+        call.whenReady(mutex.inspect(key), slots -> {
             for (Inspection found : slots) {
                 if (found instanceof Inspection.Unknown(var why)) {
-                    call.refuse(Problem.unavailable(why.toString()));
+                    call.reject(Problem.unavailable(why.toString()));
                     return;
                 }
             }
             // Shows a held slot if there is one, otherwise the slot that is free soonest.
             Inspection shown = slots.stream()
-                    .min(Comparator.comparing(MutexRoutes::freeAfter))
+                    .min(Comparator.comparing(MutexRoutes::timeUntilFree))
                     .orElseThrow();
             boolean isShared = mutex.cluster().isPresent();
-            JsonObject json = state(shown, isShared).put("lock", mutex.lock()).put("key", key.text());
+            JsonObject json = slotJson(shown, isShared).put("lock", mutex.lock()).put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
                         new JsonArray(slots.stream()
-                                .map(slot -> state(slot, isShared))
+                                .map(slot -> slotJson(slot, isShared))
                                 .toList()));
             }
-            call.answer(200, json);
+            call.respond(200, json);
         });
     }
 
-    private static Duration freeAfter(Inspection slot) {
+    private static Duration timeUntilFree(Inspection slot) {
         return switch (slot) {
             case Inspection.HeldBy _ -> Duration.ofNanos(-1);
             case Inspection.Kept(var left) -> left;
@@ -98,11 +98,11 @@ final class MutexRoutes {
         };
     }
 
-    private static JsonObject state(Inspection slot, boolean isShared) {
+    private static JsonObject slotJson(Inspection slot, boolean isShared) {
         Optional<Holder> holder = slot instanceof Inspection.HeldBy(var pod) ? Optional.of(pod) : Optional.empty();
         return new JsonObject()
                 .put("held", holder.isPresent())
-                .put("holder", LockState.holder(holder, isShared))
+                .put("holder", LockState.holderJson(holder, isShared))
                 .put(
                         "fencingToken",
                         holder.map(Holder::token).filter(token -> token > 0).orElse(null))
@@ -111,9 +111,9 @@ final class MutexRoutes {
 
     /** Handles a request to acquire one key. The application then renews and releases it by its lease id. */
     private void acquire(Call call, Mutex mutex) {
-        Input.ofQuery(call);
-        Key key = key(call);
-        Input body = Input.ofBody(
+        RequestParams.parseQuery(call);
+        Key key = keyFromPath(call);
+        RequestParams body = RequestParams.parseBody(
                 call,
                 "{\"leaseDuration\":\"30s\",\"wait\":\"5s\"}",
                 "leaseDuration",
@@ -121,18 +121,18 @@ final class MutexRoutes {
                 "waitFor",
                 "autoRenew",
                 "requestId");
-        Terms terms = terms(body, mutex);
-        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
-        if (call.cancels()) {
-            cancel(call, mutex, terms, id);
-        } else if (call.mayWait()) {
+        Terms terms = parseTerms(body, mutex);
+        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lock(), key, text));
+        if (call.isCancellation()) {
+            handleCancel(call, mutex, terms, id);
+        } else if (call.tryStartWaiting()) {
             acquire(call, mutex, caller -> mutex.acquire(key, terms, caller), terms, id, mutex.now());
         }
     }
 
-    private void acquireAll(Call call, Mutex mutex) {
-        Input.ofQuery(call);
-        Input body = Input.ofBody(
+    private void handleAcquireAll(Call call, Mutex mutex) {
+        RequestParams.parseQuery(call);
+        RequestParams body = RequestParams.parseBody(
                 call,
                 "{\"keys\":[\"a\",\"b\"],\"wait\":\"5s\"}",
                 "keys",
@@ -141,12 +141,12 @@ final class MutexRoutes {
                 "autoRenew",
                 "requestId");
         List<Key> keys =
-                KeyGroup.sorted(body.texts("keys").stream().map(Key::new).toList());
-        Terms terms = terms(body, mutex);
-        Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), keys, text));
-        if (call.cancels()) {
-            cancel(call, mutex, terms, id);
-        } else if (call.mayWait()) {
+                KeyGroup.sorted(body.requiredStrings("keys").stream().map(Key::new).toList());
+        Terms terms = parseTerms(body, mutex);
+        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lock(), keys, text));
+        if (call.isCancellation()) {
+            handleCancel(call, mutex, terms, id);
+        } else if (call.tryStartWaiting()) {
             acquire(call, mutex, caller -> mutex.acquireAll(keys, terms, caller), terms, id, mutex.now());
         }
     }
@@ -155,10 +155,10 @@ final class MutexRoutes {
      * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
      * cancelled, because the original request, or its disconnect, may reach the sidecar after the cancellation.
      */
-    private void cancel(Call call, Mutex mutex, Terms terms, Optional<Digest> id) {
-        Digest known = id.orElseThrow(
+    private void handleCancel(Call call, Mutex mutex, Terms terms, Optional<CallerDigest> id) {
+        CallerDigest known = id.orElseThrow(
                 () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
-        requests.cancel(known, terms, mutex.now()).ifPresent(outcome -> {
+        idempotencyCache.cancel(known, terms, mutex.now()).ifPresent(outcome -> {
             if (!outcome.complete(new Outcome.Cancelled())) {
                 outcome.thenAccept(result -> {
                     if (result instanceof Outcome.Acquired(var lease)) {
@@ -175,20 +175,20 @@ final class MutexRoutes {
         CompletableFuture<Outcome> start(Caller caller);
     }
 
-    private static Terms terms(Input body, Mutex mutex) {
+    private static Terms parseTerms(RequestParams body, Mutex mutex) {
         return new Terms(
                 body.leaseDuration(mutex.longestLease()).orElse(mutex.leaseDuration()),
-                wait(body),
-                body.truth("autoRenew").orElse(false));
+                parseWait(body),
+                body.optionalBoolean("autoRenew").orElse(false));
     }
 
-    private static Duration wait(Input body) {
-        Optional<Duration> wait = body.duration("wait", Duration.ZERO, Input.LONGEST_WAIT);
-        Optional<String> waitFor = body.text("waitFor");
+    private static Duration parseWait(RequestParams body) {
+        Optional<Duration> wait = body.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT);
+        Optional<String> waitFor = body.optionalString("waitFor");
         if (waitFor.isEmpty()) {
             return wait.orElse(Duration.ZERO);
         }
-        Duration patience = switch (waitFor.get()) {
+        Duration waitPolicy = switch (waitFor.get()) {
             case "vanished" -> Contender.WHILE_VANISHED;
             case "overdue" -> Contender.WHILE_OVERDUE;
             default ->
@@ -197,89 +197,89 @@ final class MutexRoutes {
         if (wait.isPresent()) {
             throw new BadRequestException("use either wait or waitFor, not both");
         }
-        return patience;
+        return waitPolicy;
     }
 
-    private void acquire(Call call, Mutex mutex, Acquirer acquirer, Terms terms, Optional<Digest> id, Tick asked) {
-        Remembered earlier =
-                id.flatMap(known -> requests.find(known, mutex.now())).orElse(null);
+    private void acquire(Call call, Mutex mutex, Acquirer acquirer, Terms terms, Optional<CallerDigest> id, Tick requestedAt) {
+        CachedRequest earlier =
+                id.flatMap(known -> idempotencyCache.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
-            repeat(call, mutex, acquirer, terms, id.orElseThrow(), earlier, asked);
+            handleRetry(call, mutex, acquirer, terms, id.orElseThrow(), earlier, requestedAt);
             return;
         }
-        CompletableFuture<Outcome> outcome = await(
+        CompletableFuture<Outcome> outcome = handleOutcome(
                 call,
-                acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.text()))
+                acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
                         .orElse(Caller.PLAIN)),
-                lease -> answer(call, 201, lease, mutex, asked),
-                refused -> call.refuse(refusal(refused, mutex)));
-        id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
-        call.pid().ifPresent(pid -> processes.add(pid, terms, outcome));
+                lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
+                refused -> call.reject(toProblem(refused, mutex)));
+        id.ifPresent(known -> idempotencyCache.remember(known, terms, outcome, mutex::now));
+        call.clientPid().ifPresent(pid -> waitersByProcess.track(pid, terms, outcome));
     }
 
     /** Handles a retry, which is an acquire request whose request id has been seen before. */
-    private void repeat(
-            Call call, Mutex mutex, Acquirer acquirer, Terms terms, Digest id, Remembered earlier, Tick asked) {
+    private void handleRetry(
+            Call call, Mutex mutex, Acquirer acquirer, Terms terms, CallerDigest id, CachedRequest earlier, Tick requestedAt) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(terms)) {
-            call.refuse(new Problem(
+            call.reject(new Problem(
                     409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
-            call.refuse(new Problem(409, "Conflict", "the lease of this requestId has ended; use another requestId"));
+            call.reject(new Problem(409, "Conflict", "the lease of this requestId has ended; use another requestId"));
         } else {
-            call.when(outcome.handle((known, _) -> Optional.ofNullable(known)), known -> {
+            call.whenReady(outcome.handle((known, _) -> Optional.ofNullable(known)), known -> {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
-                    when !lease.givenBack().isDone() -> answer(call, 200, lease, mutex, asked);
+                    when !lease.givenBack().isDone() -> respondWithLease(call, 200, lease, mutex, requestedAt);
                     case Outcome.Refused _,
                             Outcome.KeyRefused _,
                             Outcome.Full _,
                             Outcome.Stopping _,
-                            Outcome.Cancelled _ -> call.refuse(refusal(known.orElseThrow(), mutex));
+                            Outcome.Cancelled _ -> call.reject(toProblem(known.orElseThrow(), mutex));
                     case null, default -> {
                         // The client of the earlier request disconnected while waiting, or without reading the
                         // response, so acquire again.
-                        requests.forget(id, earlier);
-                        acquire(call, mutex, acquirer, terms, Optional.of(id), asked);
+                        idempotencyCache.forget(id, earlier);
+                        acquire(call, mutex, acquirer, terms, Optional.of(id), requestedAt);
                     }
                 }
             });
         }
     }
 
-    private static void answer(Call call, int status, Grant lease, Mutex mutex, Tick asked) {
+    private static void respondWithLease(Call call, int status, Grant lease, Mutex mutex, Tick requestedAt) {
         // Measure the wait before granting validity. The client adds the two, so a process pause between the two
         // readings must not be counted.
-        long waited = mutex.now().leastSince(asked);
+        long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.promise();
         if (!validFor.isPositive()) {
             lease.report().run(); // Counts as an unread response, so that a retry can acquire the key again.
-            call.refuse(lost());
+            call.reject(leaseLostProblem());
             return;
         }
         Runnable unread = lease.report();
-        AnswerReceipt.expect(call, unread);
+        UnreadResponseDetector.install(call, unread);
         call.response().putHeader(HttpHeaders.LOCATION, "/v1/leases/" + lease.id());
-        JsonObject json = LeaseRoutes.withTokens(new JsonObject().put("leaseId", lease.id()), lease)
+        JsonObject json = LeaseRoutes.addFencingTokens(new JsonObject().put("leaseId", lease.id()), lease)
                 .put("validForMs", validFor.toMillis())
-                .put("waitedMs", waited / 1_000_000);
-        LeaseRoutes.withMaxHold(json, lease);
+                .put("waitedMs", waitedNanos / 1_000_000);
+        LeaseRoutes.addMaxHold(json, lease);
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromSupervisor()) {
                 key.supervise();
             }
         }
-        call.answer(status, json).onFailure(_ -> unread.run());
+        call.respond(status, json).onFailure(_ -> unread.run());
     }
 
     /** Handles a request that acquires a key and holds it for as long as its event stream stays open. */
-    private static void hold(Call call, Mutex mutex) {
-        Input query = Input.ofQuery(call, "wait");
-        Key key = key(call);
+    private static void handleHold(Call call, Mutex mutex) {
+        RequestParams query = RequestParams.parseQuery(call, "wait");
+        Key key = keyFromPath(call);
         Duration wait =
-                query.duration("wait", Duration.ZERO, Input.LONGEST_WAIT).orElse(Duration.ZERO);
-        if (call.mayWait()) {
+                query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT).orElse(Duration.ZERO);
+        if (call.tryStartWaiting()) {
             Terms terms = new Terms(mutex.leaseDuration(), wait, true);
             acquire(
                     call,
@@ -287,8 +287,8 @@ final class MutexRoutes {
                     key,
                     terms,
                     Caller.STREAM,
-                    lease -> LeaseRoutes.hold(call, lease),
-                    refused -> call.refuse(refusal(refused, mutex)));
+                    lease -> LeaseRoutes.holdWhileStreaming(call, lease),
+                    refused -> call.reject(toProblem(refused, mutex)));
         }
     }
 
@@ -304,13 +304,13 @@ final class MutexRoutes {
             Caller caller,
             Consumer<KeyLease> onAcquired,
             Consumer<Outcome> onRefused) {
-        return await(call, mutex.acquire(key, terms, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
+        return handleOutcome(call, mutex.acquire(key, terms, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
     }
 
-    private static CompletableFuture<Outcome> await(
+    private static CompletableFuture<Outcome> handleOutcome(
             Call call, CompletableFuture<Outcome> outcome, Consumer<Grant> onAcquired, Consumer<Outcome> onRefused) {
-        call.atEnd(() -> outcome.cancel(false));
-        call.when(
+        call.onCompletion(() -> outcome.cancel(false));
+        call.whenReady(
                 outcome,
                 known -> {
                     if (known instanceof Outcome.Acquired(var lease)) {
@@ -319,8 +319,8 @@ final class MutexRoutes {
                         onRefused.accept(known);
                     }
                 },
-                tooLate -> {
-                    if (tooLate instanceof Outcome.Acquired(var lease)) {
+                lateOutcome -> {
+                    if (lateOutcome instanceof Outcome.Acquired(var lease)) {
                         lease.report().run(); // Releases it, unless a retry with this requestId has delivered it.
                     }
                 });
@@ -328,19 +328,19 @@ final class MutexRoutes {
     }
 
     /** Converts an unsuccessful acquisition to an error response that explains why the key was not acquired. */
-    static Problem refusal(Outcome refused, Mutex mutex) {
+    static Problem toProblem(Outcome refused, Mutex mutex) {
         boolean isShared = mutex.cluster().isPresent();
         return switch (refused) {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
-                        "the key is held in pod " + inWords(holder, isShared) + "; try again later, or wait longer",
-                        Optional.of(LockState.holder(holder, isShared)),
+                        "the key is held in pod " + describeHolder(holder, isShared) + "; try again later, or wait longer",
+                        Optional.of(LockState.holderJson(holder, isShared)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->
                 conflict("other callers contend for the key; try again, or set wait", Optional.empty(), retryAfter);
             case Outcome.Refused(Acquisition.Kept(var left)) -> {
                 Problem kept = conflict("the last holder released the key with keepFor", Optional.empty(), left);
-                kept.more().put("keptForMs", left.toMillis());
+                kept.extensions().put("keptForMs", left.toMillis());
                 yield kept;
             }
             case Outcome.Refused(Acquisition.NoQuorum none) -> Problem.unavailable(none.toString());
@@ -349,28 +349,28 @@ final class MutexRoutes {
             case Outcome.Cancelled _ ->
                 Problem.unavailable("the request was cancelled, or its process has let a key expire");
             case Outcome.KeyRefused(var key, var reason) -> {
-                Problem problem = refusal(new Outcome.Refused(reason), mutex);
+                Problem problem = toProblem(new Outcome.Refused(reason), mutex);
                 if (problem.status() == 409) {
-                    problem.more().put("key", key.text());
+                    problem.extensions().put("key", key.text());
                 }
                 yield problem;
             }
-            case Outcome.Full(var most) ->
+            case Outcome.Full(var limit) ->
                 new Problem(
                         429,
                         "Too Many Requests",
-                        "at most " + most + " keys can be held or awaited in a pod at once; release some");
+                        "at most " + limit + " keys can be held or awaited in a pod at once; release some");
             case Outcome.Refused(Acquisition.Acquired _), Outcome.Acquired _ ->
                 throw new IllegalStateException("not refused");
         };
     }
 
-    private static String inWords(Holder holder, boolean isShared) {
+    private static String describeHolder(Holder holder, boolean isShared) {
         String name = holder.pod();
         return isShared ? Sharing.podOf(name) + " of cluster " + Sharing.clusterOf(name) : name;
     }
 
-    private static Problem lost() {
+    private static Problem leaseLostProblem() {
         return conflict("the key was lost again before this answer; try again", Optional.empty(), Duration.ZERO);
     }
 

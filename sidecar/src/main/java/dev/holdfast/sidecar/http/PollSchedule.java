@@ -13,37 +13,37 @@ import java.util.TreeSet;
  */
 final class PollSchedule {
 
-    private static final String POLL_AFTER = "pollAfterMs";
+    private static final String POLL_AFTER_FIELD = "pollAfterMs";
 
     /**
      * The order in which polls are scheduled: leaders first, and then standbys by due time, so that later polls can
      * join earlier ones.
      */
-    private static final Comparator<JsonObject> ORDER =
-            Comparator.comparing((JsonObject it) -> !leads(it)).thenComparingLong(it -> it.getLong(POLL_AFTER));
+    private static final Comparator<JsonObject> SCHEDULING_ORDER =
+            Comparator.comparing((JsonObject it) -> !isLeaderResponse(it)).thenComparingLong(it -> it.getLong(POLL_AFTER_FIELD));
 
-    private final NavigableSet<Long> planned = new TreeSet<>();
+    private final NavigableSet<Long> scheduledPollTimesMillis = new TreeSet<>();
 
     /**
      * Rewrites {@code pollAfterMs} in the responses of one batch, so that standbys join polls that are already
      * scheduled.
      *
-     * @param now the monotonic time in milliseconds
+     * @param nowMillis the monotonic time in milliseconds
      */
-    void align(long now, List<JsonObject> responses) {
-        planned.headSet(now, true).clear();
-        for (JsonObject response : responses.stream().sorted(ORDER).toList()) {
-            long due = now + response.getLong(POLL_AFTER);
-            Long shared = leads(response) ? null : planned.floor(due);
+    void align(long nowMillis, List<JsonObject> responses) {
+        scheduledPollTimesMillis.headSet(nowMillis, true).clear();
+        for (JsonObject response : responses.stream().sorted(SCHEDULING_ORDER).toList()) {
+            long due = nowMillis + response.getLong(POLL_AFTER_FIELD);
+            Long shared = isLeaderResponse(response) ? null : scheduledPollTimesMillis.floor(due);
             if (shared == null) {
-                planned.add(due);
+                scheduledPollTimesMillis.add(due);
             } else {
-                response.put(POLL_AFTER, shared - now);
+                response.put(POLL_AFTER_FIELD, shared - nowMillis);
             }
         }
     }
 
-    private static boolean leads(JsonObject response) {
+    private static boolean isLeaderResponse(JsonObject response) {
         return response.containsKey("fencingToken");
     }
 }

@@ -7,9 +7,9 @@ import io.vertx.core.json.JsonObject;
 /**
  * An HTTP error response in the problem details format of RFC 9457.
  *
- * @param more additional machine-readable fields (extension members)
+ * @param extensions additional machine-readable fields (extension members)
  */
-record Problem(int status, String title, String detail, JsonObject more) {
+record Problem(int status, String title, String detail, JsonObject extensions) {
 
     Problem(int status, String title, String detail) {
         this(status, title, detail, new JsonObject());
@@ -25,7 +25,7 @@ record Problem(int status, String title, String detail, JsonObject more) {
 
     /** Returns a copy with an error code from {@code openapi.yaml}, by which clients recognize the problem. */
     Problem withCode(String code) {
-        return new Problem(status, title, detail, more.copy().put("code", code));
+        return new Problem(status, title, detail, extensions.copy().put("code", code));
     }
 
     void send(HttpServerResponse response) {
@@ -36,7 +36,7 @@ record Problem(int status, String title, String detail, JsonObject more) {
                         .put("title", title)
                         .put("status", status)
                         .put("detail", detail)
-                        .mergeIn(more)
+                        .mergeIn(extensions)
                         .toBuffer());
     }
 }

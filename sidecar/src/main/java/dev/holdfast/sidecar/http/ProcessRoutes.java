@@ -23,62 +23,62 @@ final class ProcessRoutes {
     private final Locks locks;
 
     /** The open event streams, by process id. */
-    private final Map<String, ProcessStream> streams = new HashMap<>();
+    private final Map<String, ProcessStream> streamsByProcessId = new HashMap<>();
 
     ProcessRoutes(Locks locks) {
         this.locks = locks;
     }
 
-    void addTo(Routes routes) {
-        routes.get("/v1/processes/:process/events", this::events)
-                .post("/v1/processes/:process/polls", Call.LARGEST_BODY_WITH_KEYS, this::polls);
+    void registerRoutes(Routes routes) {
+        routes.get("/v1/processes/:process/events", this::handleEvents)
+                .post("/v1/processes/:process/polls", Call.MAX_BATCH_BODY_BYTES, this::handlePolls);
     }
 
-    private static String process(Call call) {
-        Input.ofQuery(call);
-        return WorkerHeaders.checkId("the id of the process", call.parameter("process"));
+    private static String parseProcessId(Call call) {
+        RequestParams.parseQuery(call);
+        return WorkerHeaders.checkId("the id of the process", call.pathParameter("process"));
     }
 
-    private void events(Call call) {
-        String process = process(call);
-        if (call.mayWait()) {
+    private void handleEvents(Call call) {
+        String process = parseProcessId(call);
+        if (call.tryStartWaiting()) {
             ProcessStream stream = new ProcessStream(call);
-            streams.put(process, stream);
-            call.atEnd(() -> streams.remove(process, stream));
+            streamsByProcessId.put(process, stream);
+            call.onCompletion(() -> streamsByProcessId.remove(process, stream));
             stream.start();
         }
     }
 
-    private void polls(Call call) {
-        ProcessStream stream = streams.get(process(call));
+    private void handlePolls(Call call) {
+        ProcessStream stream = streamsByProcessId.get(parseProcessId(call));
         List<@Nullable JsonObject> responses = new ArrayList<>();
-        for (BatchedPoll poll : BatchedPoll.allOf(call)) {
+        for (BatchedPoll poll : BatchedPoll.parseAll(call)) {
             LeaderLock lock = locks.leaders().get(poll.lock());
-            if (poll.hasEnded() && lock != null) {
-                resignFor(poll.worker(), lock);
+            if (poll.hasWorkerExited() && lock != null) {
+                resignForExitedWorker(poll.worker(), lock);
             }
-            if (poll.hasEnded() && stream != null) {
-                stream.remove(poll.lock(), poll.worker());
+            if (poll.hasWorkerExited() && stream != null) {
+                stream.detachWorker(poll.lock(), poll.worker());
             }
             // A null entry makes the client repeat that poll as a separate request, whose response explains the error.
-            if (poll.hasEnded() || lock == null || !lock.workers().state().admits(poll.worker())) {
+            if (poll.hasWorkerExited() || lock == null || !lock.workers().stateMachine().admits(poll.worker())) {
                 responses.add(null);
             } else {
-                responses.add(respond(lock, poll, stream));
+                responses.add(executePoll(lock, poll, stream));
             }
         }
         List<JsonObject> served = responses.stream().filter(Objects::nonNull).toList();
         if (stream != null && !served.isEmpty()) {
-            stream.schedule().align(nowMillis(), served);
+            stream.pollSchedule().align(nowMillis(), served);
         }
-        call.answer(200, new JsonObject().put("polls", new JsonArray(responses)));
+        call.respond(200, new JsonObject().put("polls", new JsonArray(responses)));
     }
 
     /**
      * Resigns the term that is assigned to an exited worker, if any. A worker that is cancelled during a poll never
      * sees the term in the response, so it cannot resign it itself.
      */
-    private static void resignFor(String worker, LeaderLock lock) {
+    private static void resignForExitedWorker(String worker, LeaderLock lock) {
         Optional<ActiveTerm> term =
                 lock.election().term().filter(it -> it.worker().equals(worker));
         if (term.isPresent()) {
@@ -95,16 +95,16 @@ final class ProcessRoutes {
      * Executes one poll of a batch. The result has only the fields that a worker needs, because rendering the lock's
      * full state would cost more than the poll.
      */
-    private static JsonObject respond(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
+    private static JsonObject executePoll(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
         if (stream != null) {
-            stream.add(lock, poll.worker());
+            stream.attachWorker(lock, poll.worker());
         }
-        Workers.Response polled = lock.poll(poll.worker(), poll.tokens(), false);
+        Workers.Response polled = lock.poll(poll.worker(), poll.fencingTokens(), false);
         JsonObject json =
-                LockState.addTimings(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
+                LockState.addTimingFields(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
         if (!polled.validity().isEmpty()
-                && LockWorkers.view(lock.election(), polled.validity()) instanceof Leadership.Leading leading) {
-            LockState.addTerm(json, lock.election(), leading);
+                && LockWorkers.leadershipForWorker(lock.election(), polled.validity()) instanceof Leadership.Leading leading) {
+            LockState.addTermFields(json, lock.election(), leading);
         }
         return json;
     }

@@ -28,34 +28,34 @@ import java.util.stream.Collectors;
  */
 final class Routes {
 
-    private static final int SEND_BUFFER = 16 * 1024;
+    private static final int SEND_BUFFER_BYTES = 16 * 1024;
 
     private final Vertx vertx;
     private final Connections connections;
-    private final Function<HttpServerRequest, Optional<Problem>> guard;
+    private final Function<HttpServerRequest, Optional<Problem>> requestFilter;
     private final List<Route> routes = new ArrayList<>();
-    private boolean keepsAlive = true;
-    private Runnable onCall = () -> {};
+    private boolean isKeepAliveEnabled = true;
+    private Runnable callListener = () -> {};
 
     /**
      * Creates a router without routes.
      *
-     * @param guard checks each request, and returns the error response if it must be rejected
+     * @param requestFilter checks each request, and returns the error response if it must be rejected
      */
-    Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> guard) {
+    Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> requestFilter) {
         this.vertx = vertx;
         this.connections = connections;
-        this.guard = guard;
+        this.requestFilter = requestFilter;
     }
 
     /**
      * Registers a GET route.
      *
      * @param path a pattern such as {@code /v1/locks/:lock}, whose parameters the handler reads with
-     *     {@link Call#parameter}
+     *     {@link Call#pathParameter}
      */
-    Routes get(String path, Consumer<Call> action) {
-        return add(HttpMethod.GET, path, action);
+    Routes get(String path, Consumer<Call> handler) {
+        return add(HttpMethod.GET, path, handler);
     }
 
     /**
@@ -63,45 +63,45 @@ final class Routes {
      * activity of the application. It does not match with a trailing slash, because that is the path of an item with an
      * empty name.
      */
-    Routes list(String path, Consumer<Call> action) {
-        routes.add(new Route(HttpMethod.GET, path, segments(path), action, true));
+    Routes getForMonitoring(String path, Consumer<Call> handler) {
+        routes.add(new Route(HttpMethod.GET, path, segments(path), handler, true));
         return this;
     }
 
-    Routes delete(String path, Consumer<Call> action) {
-        return add(HttpMethod.DELETE, path, action);
+    Routes delete(String path, Consumer<Call> handler) {
+        return add(HttpMethod.DELETE, path, handler);
     }
 
     /** Registers a POST route, whose handler runs once the body has been read. */
-    Routes post(String path, Consumer<Call> action) {
-        return post(path, Call.LARGEST_BODY, action);
+    Routes post(String path, Consumer<Call> handler) {
+        return post(path, Call.MAX_BODY_BYTES, handler);
     }
 
-    Routes post(String path, int largestBody, Consumer<Call> action) {
-        return add(HttpMethod.POST, path, call -> call.readBody(largestBody, () -> call.run(action)));
+    Routes post(String path, int maxBodyBytes, Consumer<Call> handler) {
+        return add(HttpMethod.POST, path, call -> call.readBody(maxBodyBytes, () -> call.runHandler(handler)));
     }
 
     /** Disables HTTP keep-alive, so that each connection is closed after its first response. */
-    Routes oneCallEach() {
-        keepsAlive = false;
+    Routes disableKeepAlive() {
+        isKeepAliveEnabled = false;
         return this;
     }
 
     /**
      * Sets a listener that runs on the event loop for each request, except those to a route that was registered with
-     * {@link #list}.
+     * {@link #getForMonitoring}.
      */
     void onCall(Runnable observer) {
-        onCall = observer;
+        callListener = observer;
     }
 
-    private Routes add(HttpMethod method, String path, Consumer<Call> action) {
-        routes.add(new Route(method, path, segments(path), action, false));
+    private Routes add(HttpMethod method, String path, Consumer<Call> handler) {
+        routes.add(new Route(method, path, segments(path), handler, false));
         return this;
     }
 
     /** Returns the method and path pattern of every route, such as {@code GET /v1/locks/:lock}. */
-    List<String> calls() {
+    List<String> routeSignatures() {
         return routes.stream().map(route -> route.method() + " " + route.path()).toList();
     }
 
@@ -113,37 +113,37 @@ final class Routes {
                 .setStrictThreadMode(true)
                 // A small send buffer keeps the kernel from queueing many events for a slow client, which would then
                 // read outdated ones.
-                .setSendBufferSize(SEND_BUFFER);
+                .setSendBufferSize(SEND_BUFFER_BYTES);
         return vertx.createHttpServer(options)
-                .requestHandler(this::answer)
-                .invalidRequestHandler(Routes::refuseInvalid)
+                .requestHandler(this::handleRequest)
+                .invalidRequestHandler(Routes::rejectMalformedRequest)
                 .connectionHandler(connections)
                 .listen(port, address);
     }
 
-    private void answer(HttpServerRequest request) {
+    private void handleRequest(HttpServerRequest request) {
         assert Context.isOnEventLoopThread();
-        String asked = Objects.requireNonNullElse(request.path(), "");
-        List<String> path = segments(asked);
+        String requestPath = Objects.requireNonNullElse(request.path(), "");
+        List<String> path = segments(requestPath);
         List<Route> matching = new ArrayList<>(2);
         for (Route route : routes) {
-            if (route.matches(path) && !(route.isList() && asked.endsWith("/"))) {
+            if (route.matches(path) && !(route.isForMonitoring() && requestPath.endsWith("/"))) {
                 matching.add(route);
             }
         }
-        if (matching.isEmpty() || !matching.getFirst().isList()) {
-            onCall.run();
+        if (matching.isEmpty() || !matching.getFirst().isForMonitoring()) {
+            callListener.run();
         }
         // Do not store the segments of an unmatched path in the call, because there may be thousands.
         Call call = matching.isEmpty()
                 ? new Call(vertx, request, connections, List.of(), List.of())
                 : new Call(
                         vertx, request, connections, path, matching.getFirst().segments());
-        Connection connection = connections.begin(call);
+        Connection connection = connections.beginCall(call);
         if (connection == null) {
             return;
         }
-        if (!keepsAlive) {
+        if (!isKeepAliveEnabled) {
             call.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
             connection.closeAfterResponse();
         }
@@ -155,37 +155,37 @@ final class Routes {
 
     private void dispatch(Call call, List<String> path, List<Route> matching) {
         HttpServerRequest request = call.request();
-        Optional<Problem> refusal = guard.apply(request);
+        Optional<Problem> refusal = requestFilter.apply(request);
         if (refusal.isPresent()) {
-            call.refuse(refusal.get());
+            call.reject(refusal.get());
             return;
         }
         for (Route route : matching) {
             if (route.method().equals(request.method())) {
-                call.run(_ -> {
-                    call.identify();
-                    route.action().accept(call);
+                call.runHandler(_ -> {
+                    call.parseWorkerHeaders();
+                    route.handler().accept(call);
                 });
                 return;
             }
         }
         if (matching.isEmpty()) {
-            call.refuse(PathMistakes.ofPath(path).map(Problem::notFound).orElseGet(this::noSuchPath));
+            call.reject(PathErrorHints.hintForUnknownPath(path).map(Problem::notFound).orElseGet(this::noSuchPathProblem));
         } else {
             String allowed = matching.stream()
                     .map(route -> route.method().toString())
                     .sorted()
                     .collect(Collectors.joining(", "));
             call.response().putHeader(HttpHeaders.ALLOW, allowed);
-            String advice = PathMistakes.ofMethod(path).map(text -> "; " + text).orElse("");
-            call.refuse(new Problem(
+            String advice = PathErrorHints.hintForWrongMethod(path).map(text -> "; " + text).orElse("");
+            call.reject(new Problem(
                     405,
                     "Method Not Allowed",
                     request.method() + " is not allowed here; allowed: " + allowed + advice));
         }
     }
 
-    private Problem noSuchPath() {
+    private Problem noSuchPathProblem() {
         String paths = routes.stream().map(Route::path).distinct().collect(Collectors.joining(", "));
         return Problem.notFound("no such path; there are " + paths).withCode("NoSuchPath");
     }
@@ -195,16 +195,16 @@ final class Routes {
         return List.of(path.substring(path.startsWith("/") ? 1 : 0).split("/"));
     }
 
-    private static void refuseInvalid(HttpServerRequest request) {
+    private static void rejectMalformedRequest(HttpServerRequest request) {
         Throwable cause = request.decoderResult().cause();
         Problem problem = switch (cause) {
             case TooLongHttpLineException _ ->
-                new Problem(414, "URI Too Long", "the request line has at most " + Connection.LARGEST_HEAD + " bytes");
+                new Problem(414, "URI Too Long", "the request line has at most " + Connection.MAX_HEADER_BYTES + " bytes");
             case TooLongHttpHeaderException _ ->
                 new Problem(
                         431,
                         "Request Header Fields Too Large",
-                        "headers have at most " + Connection.LARGEST_HEAD + " bytes together");
+                        "headers have at most " + Connection.MAX_HEADER_BYTES + " bytes together");
             case null, default -> new Problem(400, "Bad Request", "this is not an HTTP request");
         };
         request.response().putHeader(HttpHeaders.CONNECTION, HttpHeaders.CLOSE);
@@ -217,16 +217,16 @@ final class Routes {
      *
      * @param segments the segments of the pattern; one that begins with a colon matches any non-empty segment
      */
-    private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> action, boolean isList) {
+    private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> handler, boolean isForMonitoring) {
 
-        boolean matches(List<String> asked) {
-            if (asked.size() != segments.size()) {
+        boolean matches(List<String> requestSegments) {
+            if (requestSegments.size() != segments.size()) {
                 return false;
             }
             // Compares from the end, where paths differ most.
-            for (int i = asked.size() - 1; i >= 0; i--) {
+            for (int i = requestSegments.size() - 1; i >= 0; i--) {
                 String segment = segments.get(i);
-                boolean fits = segment.startsWith(":") ? !asked.get(i).isEmpty() : segment.equals(asked.get(i));
+                boolean fits = segment.startsWith(":") ? !requestSegments.get(i).isEmpty() : segment.equals(requestSegments.get(i));
                 if (!fits) {
                     return false;
                 }

@@ -10,28 +10,28 @@ import java.util.stream.IntStream;
  */
 final class ShardSelectors {
 
-    private static final int DIGITS = 16;
+    private static final int HEX_DIGITS = 16;
 
     /**
      * The size of the hash space, because the API server hashes a field to 64 bits. Each shard's range includes its
      * start and excludes its end.
      */
-    private static final BigInteger HASHES = BigInteger.ONE.shiftLeft(Long.SIZE);
+    private static final BigInteger HASH_SPACE_SIZE = BigInteger.ONE.shiftLeft(Long.SIZE);
 
     private ShardSelectors() {}
 
     /** Returns one selector per shard, indexed by shard number. The ranges cover the hash space without overlap. */
     static List<String> of(int count) {
         return IntStream.range(0, count)
-                .mapToObj(shard -> "shardRange(object.metadata.uid, '" + start(shard, count) + "', '"
-                        + start(shard + 1, count) + "')")
+                .mapToObj(shard -> "shardRange(object.metadata.uid, '" + rangeStart(shard, count) + "', '"
+                        + rangeStart(shard + 1, count) + "')")
                 .toList();
     }
 
-    private static String start(int shard, int count) {
-        String digits = HASHES.multiply(BigInteger.valueOf(shard))
+    private static String rangeStart(int shard, int count) {
+        String digits = HASH_SPACE_SIZE.multiply(BigInteger.valueOf(shard))
                 .divide(BigInteger.valueOf(count))
                 .toString(16);
-        return "0x" + "0".repeat(Math.max(0, DIGITS - digits.length())) + digits;
+        return "0x" + "0".repeat(Math.max(0, HEX_DIGITS - digits.length())) + digits;
     }
 }

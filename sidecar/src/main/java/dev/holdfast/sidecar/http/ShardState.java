@@ -27,34 +27,34 @@ final class ShardState {
      * How long the first poll waits for this pod to join the roster. A sidecar that has just started on a busy host
      * needs seconds to reach its Redis nodes.
      */
-    private static final Duration LONGEST_JOIN = Duration.ofSeconds(5);
+    private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod rejoin,
      * and no event announces when that becomes possible.
      */
-    private static final Duration REJOIN = Duration.ofMillis(500);
+    private static final Duration REJOIN_POLL_INTERVAL = Duration.ofMillis(500);
 
     private final Shards shards;
-    private final ShardEvents events;
+    private final ShardEventDispatcher events;
     private final LockWorkers workers;
-    private final PollingPace pace = new PollingPace();
+    private final PollIntervalTracker pollIntervals = new PollIntervalTracker();
     private List<String> selectors = List.of();
 
     /**
      * For each shard, the fencing token of the last term whose work the application has finished. That term is being
      * released, so responses omit it.
      */
-    private final long[] finished = new long[Shards.MOST];
+    private final long[] finishedTokensByShard = new long[Shards.MOST];
 
     private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
 
     /** Subscribes to the shards. Create it before they start, so that it misses no events. */
     ShardState(Shards shards, LockWorkers workers) {
         this.shards = shards;
-        this.events = new ShardEvents(shards);
+        this.events = new ShardEventDispatcher(shards);
         this.workers = workers;
-        shards.observe(this::checkJoined);
+        shards.observe(this::completeIfJoined);
     }
 
     LockWorkers workers() {
@@ -65,11 +65,11 @@ final class ShardState {
         return shards;
     }
 
-    PollingPace pace() {
-        return pace;
+    PollIntervalTracker pollIntervals() {
+        return pollIntervals;
     }
 
-    ShardEvents events() {
+    ShardEventDispatcher events() {
         return events;
     }
 
@@ -80,14 +80,14 @@ final class ShardState {
      */
     CompletableFuture<Boolean> whenJoined() {
         joined = new CompletableFuture<Boolean>()
-                .completeOnTimeout(false, LONGEST_JOIN.toMillis(), TimeUnit.MILLISECONDS);
-        checkJoined();
+                .completeOnTimeout(false, JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        completeIfJoined();
         return joined;
     }
 
-    private void checkJoined() {
-        Participation now = shards.participation();
-        if (now instanceof Participation.Enlisted || now instanceof Participation.OtherCount) {
+    private void completeIfJoined() {
+        Participation participation = shards.participation();
+        if (participation instanceof Participation.Enlisted || participation instanceof Participation.OtherCount) {
             joined.complete(true);
         }
     }
@@ -96,8 +96,8 @@ final class ShardState {
      * Renders the state for a response, and grants validity. The hand-over of a shard then waits until its
      * {@code validForMs} has passed.
      */
-    JsonObject promise() {
-        return json(workers::promise, true, (_, _) -> false);
+    JsonObject renderAndGrantValidity() {
+        return render(workers::grantAnonymousValidity, true, (_, _) -> false);
     }
 
     /**
@@ -107,57 +107,57 @@ final class ShardState {
      *     can be released now
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
-        BiPredicate<Election, Long> finishes =
+        BiPredicate<Election, Long> tryFinish =
                 (election, token) -> isFinished && workers.resign(call.workerId(), election, token);
         if (call.worker().isEmpty()) {
-            return json(workers::promise, true, finishes);
+            return render(workers::grantAnonymousValidity, true, tryFinish);
         }
         WorkerHeaders worker = call.worker().get();
         Workers.Response polled =
-                workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore, false));
-        boolean waitsToRejoin = wantsMore && workers.hasResigned() && REJOIN.compareTo(polled.pollAfter()) < 0;
-        return LockState.addTimings(
-                json(election -> LockWorkers.view(election, polled.validity()), true, finishes),
+                workers.stateMachine().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore, false));
+        boolean waitsToRejoin = wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
+        return LockState.addTimingFields(
+                render(election -> LockWorkers.leadershipForWorker(election, polled.validity()), true, tryFinish),
                 shards.elections().getFirst(),
-                waitsToRejoin ? REJOIN : polled.pollAfter());
+                waitsToRejoin ? REJOIN_POLL_INTERVAL : polled.pollAfter());
     }
 
-    JsonObject afterResignation(Call call) {
-        return json(workers.afterResignation(call), true, (_, _) -> false);
+    JsonObject renderAfterResignation(Call call) {
+        return render(workers.leadershipAfterResignation(call), true, (_, _) -> false);
     }
 
     /** Renders the state without granting validity, so each {@code validForMs} is 0. */
-    JsonObject look() {
-        return json(Election::leadership, false, (_, _) -> false);
+    JsonObject renderWithoutValidity() {
+        return render(Election::leadership, false, (_, _) -> false);
     }
 
-    private JsonObject json(
-            Function<Election, Leadership> view, boolean promises, BiPredicate<Election, Long> finishes) {
+    private JsonObject render(
+            Function<Election, Leadership> view, boolean grantsValidity, BiPredicate<Election, Long> tryFinish) {
         List<Election> elections = shards.elections();
         if (selectors.size() != elections.size()) {
             selectors = ShardSelectors.of(elections.size());
         }
         JsonArray kept = new JsonArray();
         JsonArray leaving = new JsonArray();
-        long least = Long.MAX_VALUE;
+        long minValidForMillis = Long.MAX_VALUE;
         boolean isStopping = events.isStopping();
         for (int shard = 0; shard < elections.size(); shard++) {
             Election election = elections.get(shard);
-            Leadership now = view.apply(election);
-            isStopping |= now instanceof Leadership.Stopping;
-            if (!(now instanceof Leadership.Leading leading) || leading.fencingToken() == finished[shard]) {
+            Leadership leadership = view.apply(election);
+            isStopping |= leadership instanceof Leadership.Stopping;
+            if (!(leadership instanceof Leadership.Leading leading) || leading.fencingToken() == finishedTokensByShard[shard]) {
                 continue;
             }
-            if (leading.handingOver() && finishes.test(election, leading.fencingToken())) {
-                finished[shard] = leading.fencingToken();
+            if (leading.handingOver() && tryFinish.test(election, leading.fencingToken())) {
+                finishedTokensByShard[shard] = leading.fencingToken();
                 election.resign(leading.fencingToken(), Optional.of(Duration.ZERO));
                 continue;
             }
-            long validFor = promises ? leading.validFor().toMillis() : 0;
-            least = Math.min(least, validFor);
+            long validFor = grantsValidity ? leading.validFor().toMillis() : 0;
+            minValidForMillis = Math.min(minValidForMillis, validFor);
             boolean isLeaving = leading.handingOver()
-                    && !(events.movesByPlan(shard, leading.fencingToken())
-                            && pace.allowsAnotherRound(Duration.ofMillis(validFor)));
+                    && !(events.isPlannedMove(shard, leading.fencingToken())
+                            && pollIntervals.allowsAnotherRound(Duration.ofMillis(validFor)));
             JsonArray list = isLeaving ? leaving : kept;
             list.add(new JsonObject()
                     .put("shard", shard)
@@ -166,27 +166,27 @@ final class ShardState {
                     .put("shardSelector", selectors.get(shard)));
         }
         if (elections.size() != shards.elections().size()) {
-            return json(view, promises, finishes); // Retry, because the shard count changed meanwhile.
+            return render(view, grantsValidity, tryFinish); // Retry, because the shard count changed meanwhile.
         }
         Election any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();
         JsonObject json = new JsonObject().put("lock", shards.lock()).put("mode", "Shards");
-        putState(json, isStopping, nodes, any.quorum());
+        addStateFields(json, isStopping, nodes, any.quorum());
         if (kept.isEmpty() && json.getString("state").equals("Serving")) {
-            json.put("message", whyNone());
+            json.put("message", explainNoShards());
         }
         return json.put("held", false)
                 .put("of", selectors.size())
-                .put("validForMs", least == Long.MAX_VALUE ? 0 : least)
+                .put("validForMs", minValidForMillis == Long.MAX_VALUE ? 0 : minValidForMillis)
                 .put("shards", kept)
                 .put("leaving", leaving)
-                .put("quorum", LockState.quorum(nodes, any.quorum()));
+                .put("quorum", LockState.quorumJson(nodes, any.quorum()));
     }
 
-    private void putState(JsonObject json, boolean isStopping, List<NodeStatus> nodes, int needed) {
+    private void addStateFields(JsonObject json, boolean isStopping, List<NodeStatus> nodes, int needed) {
         if (isStopping) {
             json.put("state", "Stopping");
-        } else if (LockState.voting(nodes) < needed) {
+        } else if (LockState.countVotingNodes(nodes) < needed) {
             json.put("state", "NoQuorum");
         } else if (shards.participation() instanceof Participation.OtherCount other) {
             json.put("state", "OtherShardCount")
@@ -200,11 +200,11 @@ final class ShardState {
         }
     }
 
-    private String whyNone() {
-        if (!workers.state().takesShards()) {
+    private String explainNoShards() {
+        if (!workers.stateMachine().takesShards()) {
             return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again, or still runs on a shard that has moved";
         }
-        if (workers.state().standsDown()) {
+        if (workers.stateMachine().standsDown()) {
             return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"
                     + " worker polls, or in some minutes; to read the state, use GET /v1/locks/" + shards.lock()
                     + "/status";

@@ -16,16 +16,16 @@ import java.util.stream.Stream;
  */
 record WorkerHeaders(String id, Set<Long> tokens) {
 
-    private static final String WORKER = "Holdfast-Worker";
-    private static final String TOKENS = "Holdfast-Tokens";
-    private static final Pattern ID = Pattern.compile("[\\w-]{1,64}");
-    private static final Pattern TOKEN = Pattern.compile("\\d{1,16}");
+    private static final String WORKER_HEADER = "Holdfast-Worker";
+    private static final String TOKENS_HEADER = "Holdfast-Tokens";
+    private static final Pattern ID_PATTERN = Pattern.compile("[\\w-]{1,64}");
+    private static final Pattern TOKEN_PATTERN = Pattern.compile("\\d{1,16}");
 
     /**
      * The maximum number of fencing tokens in one request: one for each shard, and as many again for work that has
      * outlasted its term.
      */
-    private static final int MOST_TOKENS = 128;
+    private static final int MAX_TOKENS = 128;
 
     /**
      * Parses the worker headers. Returns empty if the request has no worker id.
@@ -33,14 +33,14 @@ record WorkerHeaders(String id, Set<Long> tokens) {
      * @throws BadRequestException if a header is invalid; the message says what to send
      */
     static Optional<WorkerHeaders> of(HttpServerRequest request) {
-        return Optional.ofNullable(request.getHeader(WORKER))
-                .map(id -> parse(id, String.join(",", request.headers().getAll(TOKENS))));
+        return Optional.ofNullable(request.getHeader(WORKER_HEADER))
+                .map(id -> parse(id, String.join(",", request.headers().getAll(TOKENS_HEADER))));
     }
 
     static WorkerHeaders parse(String id, String tokens) {
-        checkId(WORKER, id);
-        Stream<String> each = tokens.isBlank() ? Stream.empty() : Stream.of(tokens.split(",", MOST_TOKENS));
-        return new WorkerHeaders(id, each.map(WorkerHeaders::token).collect(Collectors.toUnmodifiableSet()));
+        checkId(WORKER_HEADER, id);
+        Stream<String> each = tokens.isBlank() ? Stream.empty() : Stream.of(tokens.split(",", MAX_TOKENS));
+        return new WorkerHeaders(id, each.map(WorkerHeaders::parseToken).collect(Collectors.toUnmodifiableSet()));
     }
 
     /**
@@ -48,17 +48,17 @@ record WorkerHeaders(String id, Set<Long> tokens) {
      * begins with {@code name}.
      */
     static String checkId(String name, String id) {
-        if (!ID.matcher(id).matches()) {
+        if (!ID_PATTERN.matcher(id).matches()) {
             throw new BadRequestException(
                     name + " is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores");
         }
         return id;
     }
 
-    private static long token(String text) {
-        if (!TOKEN.matcher(text.strip()).matches()) {
+    private static long parseToken(String text) {
+        if (!TOKEN_PATTERN.matcher(text.strip()).matches()) {
             throw new BadRequestException(
-                    TOKENS + " is invalid; send up to " + MOST_TOKENS + " fencing tokens, separated by commas");
+                    TOKENS_HEADER + " is invalid; send up to " + MAX_TOKENS + " fencing tokens, separated by commas");
         }
         return Long.parseLong(text.strip());
     }

@@ -190,7 +190,7 @@ class BadRequestTest {
         int buggy = portOf(new Routes(vertx, connections, _ -> Optional.empty())
                 .get("/now", _ -> raise.run())
                 .post("/after-body", _ -> raise.run())
-                .get("/after-result", call -> call.when(CompletableFuture.completedFuture(1), _ -> raise.run()))
+                .get("/after-result", call -> call.whenReady(CompletableFuture.completedFuture(1), _ -> raise.run()))
                 .listen("127.0.0.1", 0));
 
         Response response = send(buggy, request, "", "");

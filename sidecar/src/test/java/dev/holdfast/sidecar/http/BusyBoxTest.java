@@ -34,7 +34,7 @@ class BusyBoxTest {
 
     @Test
     void onlyTheReleaseByDeleteNeedsAnotherMethod() {
-        assertThat(pods.api.calls())
+        assertThat(pods.api.routeSignatures())
                 .filteredOn(call -> !call.startsWith("GET ") && !call.startsWith("POST "))
                 .containsExactly("DELETE /v1/leases/:leaseId");
     }

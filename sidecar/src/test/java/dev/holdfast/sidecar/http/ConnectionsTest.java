@@ -50,15 +50,15 @@ class ConnectionsTest {
 
     @BeforeEach
     void start() throws Exception {
-        server = serve(new Limits(2, 2, Long.MAX_VALUE, Limits.IDLE, Limits.IDLE));
-        impatient = serve(new Limits(2, 2, Long.MAX_VALUE, PATIENCE, Limits.IDLE));
+        server = serve(new Limits(2, 2, Long.MAX_VALUE, Limits.DEFAULT_IDLE_TIMEOUT, Limits.DEFAULT_IDLE_TIMEOUT));
+        impatient = serve(new Limits(2, 2, Long.MAX_VALUE, PATIENCE, Limits.DEFAULT_IDLE_TIMEOUT));
     }
 
     private HttpServer serve(Limits limits) throws Exception {
         return new Routes(vertx, new Connections(vertx, limits), _ -> Optional.empty())
                 .get("/", call -> call.response().end("ok"))
                 .get("/receipt", call -> {
-                    AnswerReceipt.expect(call, () -> {});
+                    UnreadResponseDetector.install(call, () -> {});
                     call.response().end("ok");
                 })
                 .get("/large", call -> call.response().end(Buffer.buffer(new byte[LARGE])))
@@ -105,7 +105,7 @@ class ConnectionsTest {
     }
 
     private static void sayOk(Call call) {
-        call.onEventLoop(() -> call.response().end("ok"));
+        call.runOnEventLoop(() -> call.response().end("ok"));
     }
 
     private static String ask(Socket socket) throws IOException {
@@ -223,7 +223,7 @@ class ConnectionsTest {
     /** These headers have 900 bytes, but take thirty times as many in memory. */
     @Test
     void oldestUnfinishedRequestGivesWayWhenMemoryIsShort() throws Exception {
-        HttpServer small = serve(new Limits(10, 2, 100_000, Limits.IDLE, Limits.IDLE));
+        HttpServer small = serve(new Limits(10, 2, 100_000, Limits.DEFAULT_IDLE_TIMEOUT, Limits.DEFAULT_IDLE_TIMEOUT));
         String headers = "ab:\r\n".repeat(300);
         try (Socket idle = connect(small);
                 Socket first = begin(small, headers);
@@ -236,7 +236,7 @@ class ConnectionsTest {
 
     @Test
     void unfinishedRequestEndsAtItsDeadlineAndOtherConnectionsStay() throws Exception {
-        HttpServer strict = serve(new Limits(10, 2, Long.MAX_VALUE, Limits.IDLE, PATIENCE));
+        HttpServer strict = serve(new Limits(10, 2, Long.MAX_VALUE, Limits.DEFAULT_IDLE_TIMEOUT, PATIENCE));
         try (Socket idle = begin(strict, "");
                 Socket waiter = connect(strict);
                 Socket head = connect(strict)) {
@@ -286,7 +286,7 @@ class ConnectionsTest {
 
     @Test
     void oldestUnreadAnswerGivesWayWhenMemoryIsShort() throws Exception {
-        HttpServer small = serve(new Limits(10, 2, 100_000, Limits.IDLE, Limits.IDLE));
+        HttpServer small = serve(new Limits(10, 2, 100_000, Limits.DEFAULT_IDLE_TIMEOUT, Limits.DEFAULT_IDLE_TIMEOUT));
         try (Socket first = connect(small);
                 Socket second = connect(small)) {
             send(first, "/page");

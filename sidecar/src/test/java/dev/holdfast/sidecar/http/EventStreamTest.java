@@ -32,7 +32,7 @@ class EventStreamTest {
     private final Vertx vertx = Vertx.vertx();
     private final AtomicInteger eventCount = new AtomicInteger();
     private final CompletableFuture<?> ended = new CompletableFuture<>();
-    private volatile Duration patience = EventStream.PATIENCE;
+    private volatile Duration patience = EventStream.DEFAULT_STALL_TIMEOUT;
     private HttpServer server;
 
     /** Starts a server that writes events as fast as the reader takes them. */
@@ -42,8 +42,8 @@ class EventStreamTest {
         server = new Routes(vertx, connections, _ -> Optional.empty())
                 .get("/", call -> {
                     EventStream stream = new EventStream(call, new Counter(), patience);
-                    long poker = call.vertx().setPeriodic(1, _ -> stream.poke());
-                    call.atEnd(() -> {
+                    long poker = call.vertx().setPeriodic(1, _ -> stream.sendIfChanged());
+                    call.onCompletion(() -> {
                         call.vertx().cancelTimer(poker);
                         ended.complete(null);
                     });
@@ -109,7 +109,7 @@ class EventStreamTest {
         }
 
         @Override
-        public Optional<String> event(EventStream.@Nullable State before, EventStream.State now) {
+        public Optional<String> eventName(EventStream.@Nullable State before, EventStream.State now) {
             return Optional.of("n" + now.json().getInteger("number"));
         }
     }

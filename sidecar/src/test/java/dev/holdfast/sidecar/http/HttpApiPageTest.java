@@ -53,7 +53,7 @@ class HttpApiPageTest {
                 .lines()
                 .filter(line -> line.startsWith("    curl "))
                 .toList();
-        assertThat(lines).hasSameSizeAs(pods.api.calls());
+        assertThat(lines).hasSameSizeAs(pods.api.routeSignatures());
         for (String line : lines) {
             releaseAll();
             assertThat(run(adapt(line))).as(line).startsWith("2");

@@ -12,7 +12,7 @@ class LockStateTest {
 
     private static Object since(Instant acquiredAt) {
         long token = ChronoUnit.MICROS.between(Instant.EPOCH, acquiredAt);
-        return LockState.holder(new Holder("pod-a", token), false).getValue("since");
+        return LockState.holderJson(new Holder("pod-a", token), false).getValue("since");
     }
 
     /** After one acquisition by a host whose clock shows 2099, all later tokens of the lock are from that year. */

@@ -25,7 +25,7 @@ class ManyHoldersTest {
 
     @Test
     void allKeysAreRenewedUntilTheirStreamsClose() throws Exception {
-        ApiFixture pods = new ApiFixture(ApiServer.MOST_WAITING, Leases.MOST, LEASE);
+        ApiFixture pods = new ApiFixture(ApiServer.MAX_WAITING_CALLS, Leases.MOST, LEASE);
         try {
             NetClient client = pods.vertx.createNetClient();
             List<Future<NetSocket>> holders = new ArrayList<>();

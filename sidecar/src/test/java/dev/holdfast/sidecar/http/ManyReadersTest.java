@@ -26,21 +26,21 @@ class ManyReadersTest {
 
     @Test
     void allStreamsReceiveTheLossAndOneMoreIsRefused() throws Exception {
-        ApiFixture pods = new ApiFixture(ApiServer.MOST_WAITING, ApiFixture.MAX_KEYS, ApiFixture.LEASE);
+        ApiFixture pods = new ApiFixture(ApiServer.MAX_WAITING_CALLS, ApiFixture.MAX_KEYS, ApiFixture.LEASE);
         try {
             pods.makePodALeader();
             NetClient client = pods.vertx.createNetClient();
             List<Future<NetSocket>> readers = new ArrayList<>();
-            for (int i = 0; i < ApiServer.MOST_WAITING; i++) {
+            for (int i = 0; i < ApiServer.MAX_WAITING_CALLS; i++) {
                 readers.add(client.connect(pods.portOfA, "127.0.0.1").onSuccess(this::read));
             }
             Future.all(readers).toCompletionStage().toCompletableFuture().get(40, TimeUnit.SECONDS);
-            await().atMost(PATIENCE).until(() -> begun.get() == ApiServer.MOST_WAITING);
+            await().atMost(PATIENCE).until(() -> begun.get() == ApiServer.MAX_WAITING_CALLS);
             assertProblem(pods.get(pods.portOfA, "/v1/locks/payments/events"), 429, "at most 1000 calls");
 
             pods.resign(pods.portOfA, "20s");
             pods.awaitHeld(pods.portOfB);
-            await().atMost(PATIENCE).until(() -> lost.get() == ApiServer.MOST_WAITING);
+            await().atMost(PATIENCE).until(() -> lost.get() == ApiServer.MAX_WAITING_CALLS);
 
             readers.forEach(reader -> reader.result().close());
             await().atMost(PATIENCE)

@@ -61,7 +61,7 @@ class OpenApiTest {
 
     @Test
     void documentedCallsMatchTheRoutes() {
-        Set<String> routes = pods.api.calls().stream()
+        Set<String> routes = pods.api.routeSignatures().stream()
                 .map(call -> call.replaceAll(":([A-Za-z]+)", "{$1}"))
                 .collect(Collectors.toCollection(TreeSet::new));
         assertThat(routes).isNotEmpty().isEqualTo(api.calls());

@@ -90,7 +90,7 @@ class ProcessRoutesTest {
         }
 
         void awaitConnections(int count) {
-            await().pollInterval(Duration.ofMillis(5)).until(() -> api.waiting() == count);
+            await().pollInterval(Duration.ofMillis(5)).until(() -> api.waitingCallCount() == count);
         }
 
         @Override
@@ -218,8 +218,8 @@ class ProcessRoutesTest {
             pod.send(poll(pod.first, "a").put("ended", true));
             AtomicInteger observed = new AtomicInteger();
 
-            pod.api.whenObserved(pod.first, () -> observed.addAndGet(1));
-            pod.api.whenObserved(pod.second, () -> observed.addAndGet(2));
+            pod.api.runWhenApplicationWatches(pod.first, () -> observed.addAndGet(1));
+            pod.api.runWhenApplicationWatches(pod.second, () -> observed.addAndGet(2));
 
             assertThat(observed).hasValue(2);
         }

@@ -91,7 +91,7 @@ class WorkerRoutesTest {
         }
 
         void awaitConnections(int count) {
-            await().pollInterval(Duration.ofMillis(5)).until(() -> api.waiting() == count);
+            await().pollInterval(Duration.ofMillis(5)).until(() -> api.waitingCallCount() == count);
         }
 
         @Override

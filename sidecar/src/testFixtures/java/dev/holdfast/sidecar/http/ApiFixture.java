@@ -190,7 +190,7 @@ final class ApiFixture {
     }
 
     int waitersInB() {
-        return apiOfB.waiting();
+        return apiOfB.waitingCallCount();
     }
 
     /** One of the keys that pod-a holds. */

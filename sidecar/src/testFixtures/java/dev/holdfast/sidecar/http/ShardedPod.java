@@ -37,7 +37,7 @@ final class ShardedPod implements AutoCloseable {
         this.shards = new Shards(redlock, Lock.named(lock, lease), count, "", new SystemEnvironment());
         this.api = new ApiServer(
                 pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.leases, WorkerSettings.DEFAULT);
-        HealthServer health = new HealthServer(pods.vertx, List.of(), () -> "").serveHere(api);
+        HealthServer health = new HealthServer(pods.vertx, List.of(), () -> "").exposeClusterHolderRoute(api);
         Future.all(api.listen(port), health.listen("127.0.0.1", port + 1))
                 .toCompletionStage()
                 .toCompletableFuture()

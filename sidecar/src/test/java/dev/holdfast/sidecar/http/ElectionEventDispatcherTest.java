@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 /** The event streams of real elections. */
 @Tag("slice-sidecar")
 @Timeout(90)
-class LockEventsTest {
+class ElectionEventDispatcherTest {
 
     private static final String EVENTS = "/v1/locks/payments/events";
 

@@ -23,18 +23,18 @@ import org.jspecify.annotations.Nullable;
  * the same time as its sidecar, and may even exit before the sidecar is ready. Its first requests, and the kubelet's
  * {@code preStop} hook, then wait in the listen backlog instead of being refused. Thread-safe.
  */
-public final class EarlySocket implements Transport {
+public final class PreboundSocketTransport implements Transport {
 
     /** The requested listen backlog. The kernel caps it at its own maximum. */
     private static final int BACKLOG = Integer.MAX_VALUE;
 
-    private final AtomicReference<@Nullable ServerSocketChannel> forNextServer;
-    private final Optional<ServerSocketChannel> health;
-    private volatile @Nullable Adopted lastAdopted;
+    private final AtomicReference<@Nullable ServerSocketChannel> nextServerSocket;
+    private final Optional<ServerSocketChannel> healthSocket;
+    private volatile @Nullable PreboundChannel lastPreboundChannel;
 
-    private EarlySocket(Optional<ServerSocketChannel> api, Optional<ServerSocketChannel> health) {
-        this.forNextServer = new AtomicReference<>(api.orElse(null));
-        this.health = health;
+    private PreboundSocketTransport(Optional<ServerSocketChannel> api, Optional<ServerSocketChannel> health) {
+        this.nextServerSocket = new AtomicReference<>(api.orElse(null));
+        this.healthSocket = health;
     }
 
     /**
@@ -42,18 +42,18 @@ public final class EarlySocket implements Transport {
      * server must then listen on the API port. If a socket cannot be bound here, its server tries again later and
      * reports the error.
      */
-    public static EarlySocket open(InetSocketAddress api, Optional<InetSocketAddress> health) {
-        return new EarlySocket(listen(api), health.flatMap(EarlySocket::listen));
+    public static PreboundSocketTransport open(InetSocketAddress api, Optional<InetSocketAddress> health) {
+        return new PreboundSocketTransport(tryBind(api), health.flatMap(PreboundSocketTransport::tryBind));
     }
 
     /**
      * Starts accepting connections on the socket that a server has just taken over. Call it each time a server has
      * started listening. If Netty accepted earlier, Vert.x would not be ready, and would reset the queued connections.
      */
-    public void beginToAccept() {
-        Adopted adopted = lastAdopted;
-        if (adopted != null) {
-            adopted.config().setAutoRead(true);
+    public void startAccepting() {
+        PreboundChannel preboundChannel = lastPreboundChannel;
+        if (preboundChannel != null) {
+            preboundChannel.config().setAutoRead(true);
         }
     }
 
@@ -61,11 +61,11 @@ public final class EarlySocket implements Transport {
      * Passes the health socket to the next server, which must listen on the health port. Call it once, after the API
      * server is listening.
      */
-    public void offerHealthSocket() {
-        forNextServer.set(health.orElse(null));
+    public void useHealthSocketForNextServer() {
+        nextServerSocket.set(healthSocket.orElse(null));
     }
 
-    private static Optional<ServerSocketChannel> listen(InetSocketAddress address) {
+    private static Optional<ServerSocketChannel> tryBind(InetSocketAddress address) {
         try {
             ServerSocketChannel socket = ServerSocketChannel.open();
             try {
@@ -81,7 +81,7 @@ public final class EarlySocket implements Transport {
 
     @Override
     public io.vertx.core.spi.transport.Transport implementation() {
-        return new Nio();
+        return new PreboundNioTransport();
     }
 
     @Override
@@ -100,26 +100,26 @@ public final class EarlySocket implements Transport {
     }
 
     /** Delegates to the default NIO transport of Vert.x, but gives servers the sockets that are already bound. */
-    private final class Nio implements io.vertx.core.spi.transport.Transport {
-        private final io.vertx.core.spi.transport.Transport usual = Transport.NIO.implementation();
+    private final class PreboundNioTransport implements io.vertx.core.spi.transport.Transport {
+        private final io.vertx.core.spi.transport.Transport delegate = Transport.NIO.implementation();
 
         @Override
         public ChannelFactory<? extends ServerChannel> serverChannelFactory(boolean domainSocket) {
-            ChannelFactory<? extends ServerChannel> later = usual.serverChannelFactory(domainSocket);
+            ChannelFactory<? extends ServerChannel> defaultFactory = delegate.serverChannelFactory(domainSocket);
             return () -> {
-                ServerSocketChannel socket = forNextServer.getAndSet(null);
+                ServerSocketChannel socket = nextServerSocket.getAndSet(null);
                 if (socket == null) {
-                    return later.newChannel();
+                    return defaultFactory.newChannel();
                 }
-                Adopted adopted = new Adopted(socket);
-                lastAdopted = adopted;
-                return adopted;
+                PreboundChannel preboundChannel = new PreboundChannel(socket);
+                lastPreboundChannel = preboundChannel;
+                return preboundChannel;
             };
         }
 
         @Override
         public EventLoopGroup eventLoopGroup(int type, int threads, ThreadFactory factory, int ioRatio) {
-            EventLoopGroup group = usual.eventLoopGroup(type, threads, factory, ioRatio);
+            EventLoopGroup group = delegate.eventLoopGroup(type, threads, factory, ioRatio);
             if (type == ACCEPTOR_EVENT_LOOP_GROUP) {
                 // Schedules a no-op task, because an event loop without any scheduled task wakes up every second.
                 group.forEach(loop -> loop.scheduleAtFixedRate(() -> {}, 1, 1, TimeUnit.HOURS));
@@ -129,29 +129,29 @@ public final class EarlySocket implements Transport {
 
         @Override
         public IoHandlerFactory ioHandlerFactory() {
-            return usual.ioHandlerFactory();
+            return delegate.ioHandlerFactory();
         }
 
         @Override
         public ChannelFactory<? extends Channel> channelFactory(boolean domainSocket) {
-            return usual.channelFactory(domainSocket);
+            return delegate.channelFactory(domainSocket);
         }
 
         @Override
         public ChannelFactory<? extends DatagramChannel> datagramChannelFactory() {
-            return usual.datagramChannelFactory();
+            return delegate.datagramChannelFactory();
         }
 
         @Override
         @SuppressWarnings("deprecation") // The interface has this type.
         public DatagramChannel datagramChannel(io.netty.channel.socket.InternetProtocolFamily family) {
-            return usual.datagramChannel(family);
+            return delegate.datagramChannel(family);
         }
     }
 
-    private static final class Adopted extends NioServerSocketChannel {
+    private static final class PreboundChannel extends NioServerSocketChannel {
 
-        Adopted(ServerSocketChannel socket) {
+        PreboundChannel(ServerSocketChannel socket) {
             super(socket);
             config().setAutoRead(false);
         }

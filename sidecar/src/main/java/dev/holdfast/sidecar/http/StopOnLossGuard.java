@@ -22,11 +22,11 @@ import org.slf4j.LoggerFactory;
  * Decides whether the containers of a pod with {@code holdfast.dev/on-lost: Stop} may keep running. Their liveness
  * probes query it every second. Thread-safe.
  *
- * <p>The kubelet kills the containers at most {@code stopWithin} after their last successful probe. So a probe succeeds
+ * <p>The kubelet kills the containers at most {@code containerStopTimeout} after their last successful probe. So a probe succeeds
  * only if every lock can grant validity for that long. This needs no saved state, and is safe even if the sidecar dies.
  * A few failed probes are tolerated, so the application survives a sidecar restart or a late renewal.
  */
-public final class WorkGuard {
+public final class StopOnLossGuard {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 
@@ -34,24 +34,24 @@ public final class WorkGuard {
      * The sidecar's termination message file. The kubelet copies its text to the container's status when the container
      * exits.
      */
-    private static final Path TERMINATION_MESSAGE = Path.of("/dev/termination-log");
+    private static final Path TERMINATION_MESSAGE_PATH = Path.of("/dev/termination-log");
 
     /**
      * How long this pod does not campaign after giving up a lease that is too short, so that pods for which it is long
      * enough can acquire the lock.
      */
-    private static final Duration STAND_DOWN = Duration.ofSeconds(10);
+    private static final Duration SHORT_LEASE_STAND_DOWN = Duration.ofSeconds(10);
 
     private final List<Election> elections;
-    private final Duration stopWithin;
-    private final Path terminationMessage;
+    private final Duration containerStopTimeout;
+    private final Path terminationMessagePath;
 
     /** Whether a liveness probe has succeeded. Until then, the pod may lose its locks and wait for them again. */
-    private boolean hasBegun;
+    private boolean hasProbeSucceeded;
 
     private boolean isStopping;
-    private @Nullable FailedProbe end;
-    private Optional<FailedProbe> reported = Optional.empty();
+    private @Nullable FailedProbe permanentFailure;
+    private Optional<FailedProbe> lastReportedFailure = Optional.empty();
 
     /**
      * The reason why the containers' liveness probe fails.
@@ -60,10 +60,10 @@ public final class WorkGuard {
      */
     record FailedProbe(String reason, boolean isFinal) {}
 
-    WorkGuard(List<Election> elections, Duration stopWithin, Path terminationMessage) {
+    StopOnLossGuard(List<Election> elections, Duration containerStopTimeout, Path terminationMessagePath) {
         this.elections = List.copyOf(elections);
-        this.stopWithin = stopWithin;
-        this.terminationMessage = terminationMessage;
+        this.containerStopTimeout = containerStopTimeout;
+        this.terminationMessagePath = terminationMessagePath;
         elections.forEach(election -> election.observe(event -> onEvent(election, event)));
     }
 
@@ -73,7 +73,7 @@ public final class WorkGuard {
      *
      * @throws IllegalArgumentException if the variable is invalid; the message says what to set
      */
-    public static Optional<WorkGuard> of(Map<String, String> environment, List<Election> elections) {
+    public static Optional<StopOnLossGuard> fromEnvironment(Map<String, String> environment, List<Election> elections) {
         return Optional.ofNullable(environment.get(SidecarVariables.STOP_WITHIN))
                 .map(text -> {
                     if (!text.matches("[1-9]\\d{0,5}s")) {
@@ -81,30 +81,30 @@ public final class WorkGuard {
                                 SidecarVariables.STOP_WITHIN + " is \"" + text + "\"; set whole seconds, such as 15s");
                     }
                     Duration time = Duration.ofSeconds(Long.parseLong(text.substring(0, text.length() - 1)));
-                    return new WorkGuard(elections, time, TERMINATION_MESSAGE);
+                    return new StopOnLossGuard(elections, time, TERMINATION_MESSAGE_PATH);
                 });
     }
 
     /** Whether all locks are valid for long enough to start the containers. This check grants no validity. */
     synchronized boolean mayStart() {
-        return refusal(Election::leadership).isEmpty();
+        return findFailure(Election::leadership).isEmpty();
     }
 
     /**
      * Grants validity to containers that are about to start, and returns whether that succeeded. It asks for twice the
      * usual time, because their first liveness probe comes later.
      */
-    synchronized boolean start() {
-        return promise(stopWithin.multipliedBy(2)).isEmpty();
+    synchronized boolean tryGrantStartupValidity() {
+        return tryGrantValidity(containerStopTimeout.multipliedBy(2)).isEmpty();
     }
 
     /** Handles a liveness probe. Returns empty if the containers may keep running. */
-    synchronized Optional<FailedProbe> probe() {
-        Optional<FailedProbe> refusal = promise(stopWithin);
-        hasBegun |= refusal.isEmpty();
-        if (!isStopping && !refusal.equals(reported)) {
-            reported = refusal;
-            report(refusal);
+    synchronized Optional<FailedProbe> checkLiveness() {
+        Optional<FailedProbe> refusal = tryGrantValidity(containerStopTimeout);
+        hasProbeSucceeded |= refusal.isEmpty();
+        if (!isStopping && !refusal.equals(lastReportedFailure)) {
+            lastReportedFailure = refusal;
+            reportProbeResult(refusal);
         }
         return refusal;
     }
@@ -114,14 +114,14 @@ public final class WorkGuard {
      * duration may have been shortened after the webhook checked it, and this pod would then hold the lock without ever
      * using it.
      */
-    synchronized void giveBackShortLeases() {
+    synchronized void handOverShortLeases() {
         for (Election election : elections) {
-            if (!hasBegun && election.leadership() instanceof Leadership.Leading leading && isShort(leading)) {
+            if (!hasProbeSucceeded && election.leadership() instanceof Leadership.Leading leading && isValidityTooShort(leading)) {
                 log.atWarn()
                         .addKeyValue("lock", election.lock())
-                        .addKeyValue("neededLeaseDuration", stopWithin.multipliedBy(2))
+                        .addKeyValue("neededLeaseDuration", containerStopTimeout.multipliedBy(2))
                         .log("the lease is too short for holdfast.dev/on-lost: Stop; the containers do not start");
-                var _ = election.handOver(Optional.of(STAND_DOWN));
+                var _ = election.handOver(Optional.of(SHORT_LEASE_STAND_DOWN));
             }
         }
     }
@@ -130,21 +130,21 @@ public final class WorkGuard {
      * Grants validity on all locks, or returns why that is impossible. It checks all locks first, so that a failing
      * probe grants nothing and does not delay the hand-over of the other locks.
      */
-    private Optional<FailedProbe> promise(Duration time) {
-        return refusal(Election::leadership).or(() -> refusal(election -> election.promise(time)));
+    private Optional<FailedProbe> tryGrantValidity(Duration time) {
+        return findFailure(Election::leadership).or(() -> findFailure(election -> election.promise(time)));
     }
 
-    private Optional<FailedProbe> refusal(Function<Election, Leadership> state) {
-        if (end != null) {
-            return Optional.of(end);
+    private Optional<FailedProbe> findFailure(Function<Election, Leadership> state) {
+        if (permanentFailure != null) {
+            return Optional.of(permanentFailure);
         }
         for (Election election : elections) {
             if (!(state.apply(election) instanceof Leadership.Leading leading) || leading.handingOver()) {
                 return Optional.of(new FailedProbe("this pod does not hold lock " + election.lock(), false));
             }
-            if (isShort(leading)) {
+            if (isValidityTooShort(leading)) {
                 return Optional.of(new FailedProbe(
-                        "lock " + election.lock() + " is certain for less than " + stopWithin.toSeconds()
+                        "lock " + election.lock() + " is certain for less than " + containerStopTimeout.toSeconds()
                                 + "s: its renewals fail, or its maxHold is nearly over",
                         false));
             }
@@ -152,14 +152,14 @@ public final class WorkGuard {
         return Optional.empty();
     }
 
-    private boolean isShort(Leadership.Leading leading) {
-        return leading.validFor().compareTo(stopWithin) < 0;
+    private boolean isValidityTooShort(Leadership.Leading leading) {
+        return leading.validFor().compareTo(containerStopTimeout) < 0;
     }
 
     private void onEvent(Election election, ElectionEvent event) {
         switch (event) {
-            case ElectionEvent.HandingOver handingOver -> onEnd(election, handingOver.reason());
-            case ElectionEvent.Lost lost -> onEnd(election, lost.reason());
+            case ElectionEvent.HandingOver handingOver -> onTermEnded(election, handingOver.reason());
+            case ElectionEvent.Lost lost -> onTermEnded(election, lost.reason());
             default -> {}
         }
     }
@@ -168,11 +168,11 @@ public final class WorkGuard {
      * Fails all future probes when a term ends after the containers have started. They must not continue under a later
      * fencing token, because another pod may have held the lock in between.
      */
-    private synchronized void onEnd(Election election, Reason reason) {
-        if (!hasBegun || end != null) {
+    private synchronized void onTermEnded(Election election, Reason reason) {
+        if (!hasProbeSucceeded || permanentFailure != null) {
             return;
         }
-        end = new FailedProbe("lock " + election.lock() + ' ' + words(reason), true);
+        permanentFailure = new FailedProbe("lock " + election.lock() + ' ' + describeReason(reason), true);
         if (reason == Reason.STOPPED) {
             // The sidecar is shutting down, usually because the application has finished, so do not log the failing
             // probes.
@@ -182,7 +182,7 @@ public final class WorkGuard {
         }
     }
 
-    private static String words(Reason reason) {
+    private static String describeReason(Reason reason) {
         return switch (reason) {
             case LOST -> "was lost: its lease was not renewed in time";
             case RESIGNED -> "was given up by the application";
@@ -199,7 +199,7 @@ public final class WorkGuard {
      * Logs a changed probe result, and writes it to the termination message. The kubelet's Event shows only the status
      * code of a failed probe, so this is how the reason reaches the pod's status.
      */
-    private void report(Optional<FailedProbe> refusal) {
+    private void reportProbeResult(Optional<FailedProbe> refusal) {
         refusal.ifPresentOrElse(
                 why -> log.atWarn()
                         .addKeyValue("reason", why.reason())
@@ -209,7 +209,7 @@ public final class WorkGuard {
                         why -> "holdfast.dev/on-lost: Stop failed the liveness probes, because " + why.reason())
                 .orElse("");
         try {
-            Files.writeString(terminationMessage, text, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
+            Files.writeString(terminationMessagePath, text, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
         } catch (IOException e) {
             log.atDebug().setCause(e).log("cannot write the termination message");
         }

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Asks a health server as a kubelet does, with a real Redis node. */
 @Timeout(90)
-class WorkGuardTest {
+class StopOnLossGuardTest {
 
     private static final Duration LEASE = Duration.ofSeconds(4);
     private static final Duration STOP_WITHIN = LEASE.dividedBy(2);
@@ -45,7 +45,7 @@ class WorkGuardTest {
     private Path message = Path.of("");
     private int port;
 
-    WorkGuardTest() throws Exception {
+    StopOnLossGuardTest() throws Exception {
         cluster = new RedisCluster(1, Duration.ofMinutes(1));
     }
 
@@ -149,11 +149,11 @@ class WorkGuardTest {
     void aLeaseThatIsTooShortStartsNoWorkAndIsGivenBack() throws Exception {
         Election election = election("payments", LEASE);
         CompletableFuture<Duration> promised = promiseAtHandOver(election);
-        WorkGuard guard = serve(LEASE);
+        StopOnLossGuard guard = serve(LEASE);
         await().until(() -> election.leadership() instanceof Leadership.Leading);
 
         assertThat(status("/startupz")).isEqualTo(503);
-        guard.giveBackShortLeases();
+        guard.handOverShortLeases();
 
         assertThat(promised.get()).isZero();
     }
@@ -161,7 +161,7 @@ class WorkGuardTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "15", "0s", "1m"})
     void anInvalidTimeSaysWhatToSet(String time) {
-        assertThatThrownBy(() -> WorkGuard.of(Map.of("HOLDFAST_STOP_WITHIN", time), List.of()))
+        assertThatThrownBy(() -> StopOnLossGuard.fromEnvironment(Map.of("HOLDFAST_STOP_WITHIN", time), List.of()))
                 .hasMessageContaining("set whole seconds");
     }
 
@@ -171,10 +171,10 @@ class WorkGuardTest {
         return election;
     }
 
-    private WorkGuard serve(Duration stopWithin) throws Exception {
-        WorkGuard guard = new WorkGuard(elections, stopWithin, message);
+    private StopOnLossGuard serve(Duration stopWithin) throws Exception {
+        StopOnLossGuard guard = new StopOnLossGuard(elections, stopWithin, message);
         port = new HealthServer(vertx, elections, () -> "")
-                .guard(guard)
+                .withStopOnLossGuard(guard)
                 .listen("127.0.0.1", 0)
                 .toCompletionStage()
                 .toCompletableFuture()

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(30)
-class EarlySocketTest {
+class PreboundSocketTransportTest {
 
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
@@ -23,16 +23,16 @@ class EarlySocketTest {
     @RepeatedTest(40)
     void callsThatWaitBeforeTheServersStartGetResponses() throws IOException {
         int port = FreePorts.pair();
-        EarlySocket sockets = EarlySocket.open(
+        PreboundSocketTransport sockets = PreboundSocketTransport.open(
                 new InetSocketAddress(LOOPBACK, port), Optional.of(new InetSocketAddress(LOOPBACK, port + 1)));
         Vertx vertx = Vertx.builder().withTransport(sockets).build();
         try (Socket api = call(port);
                 Socket health = call(port + 1)) {
             listen(vertx, port).await();
-            sockets.beginToAccept();
-            sockets.offerHealthSocket();
+            sockets.startAccepting();
+            sockets.useHealthSocketForNextServer();
             listen(vertx, port + 1).await();
-            sockets.beginToAccept();
+            sockets.startAccepting();
 
             assertThat(api.getInputStream()).asString(US_ASCII).startsWith("HTTP/1.1 200");
             assertThat(health.getInputStream()).asString(US_ASCII).startsWith("HTTP/1.1 200");

@@ -9,17 +9,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /** Dispatches the election events of a lock's shards to the open event streams. Thread-safe. */
-final class ShardEvents {
+final class ShardEventDispatcher {
 
-    private final Set<Follower> followers = ConcurrentHashMap.newKeySet();
-    private final Set<Integer> atRisk = ConcurrentHashMap.newKeySet();
-    private final Map<Integer, Long> unplanned = new ConcurrentHashMap<>();
+    private final Set<Subscriber> subscribers = ConcurrentHashMap.newKeySet();
+    private final Set<Integer> shardsAtRisk = ConcurrentHashMap.newKeySet();
+    private final Map<Integer, Long> unplannedHandOverTokens = new ConcurrentHashMap<>();
     private volatile boolean isStopping;
 
     /** Subscribes to the shards. Create it before they start, so that it misses no events. */
-    ShardEvents(Shards shards) {
+    ShardEventDispatcher(Shards shards) {
         shards.forEachElection((election, shard) -> election.addListener(event -> onEvent(shard, event)));
-        shards.observe(this::forward);
+        shards.observe(this::notifySubscribers);
     }
 
     private CompletableFuture<?> onEvent(int shard, ElectionEvent event) {
@@ -30,29 +30,29 @@ final class ShardEvents {
             case ElectionEvent.HandingOver leaving
             when leaving.reason() == ElectionEvent.Reason.STOPPED -> isStopping = true;
             case ElectionEvent.HandingOver leaving
-            when leaving.reason() != ElectionEvent.Reason.HANDED_OVER -> unplanned.put(shard, leaving.fencingToken());
-            case ElectionEvent.AtRisk _ -> atRisk.add(shard);
-            case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> atRisk.remove(shard);
+            when leaving.reason() != ElectionEvent.Reason.HANDED_OVER -> unplannedHandOverTokens.put(shard, leaving.fencingToken());
+            case ElectionEvent.AtRisk _ -> shardsAtRisk.add(shard);
+            case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> shardsAtRisk.remove(shard);
             default -> {}
         }
-        return forward();
+        return notifySubscribers();
     }
 
-    private CompletableFuture<?> forward() {
-        return CompletableFuture.allOf(followers.stream().map(Follower::poke).toArray(CompletableFuture[]::new));
+    private CompletableFuture<?> notifySubscribers() {
+        return CompletableFuture.allOf(subscribers.stream().map(Subscriber::scheduleRun).toArray(CompletableFuture[]::new));
     }
 
     /** Whether this pod holds the shard, but renewals are failing and less than half of the lease is left. */
     boolean isAtRisk(int shard) {
-        return atRisk.contains(shard);
+        return shardsAtRisk.contains(shard);
     }
 
     /**
      * Whether a shard is being handed over for rebalancing or a pause, rather than because the application or the pod
      * is stopping.
      */
-    boolean movesByPlan(int shard, long token) {
-        return !isStopping && unplanned.getOrDefault(shard, 0L) != token;
+    boolean isPlannedMove(int shard, long token) {
+        return !isStopping && unplannedHandOverTokens.getOrDefault(shard, 0L) != token;
     }
 
     /**
@@ -65,37 +65,37 @@ final class ShardEvents {
 
     /** Runs the action after each burst of events, until the call completes. */
     void listen(Call call, Runnable action) {
-        Follower follower = new Follower(call, action);
-        followers.add(follower);
-        call.atEnd(() -> followers.remove(follower));
+        Subscriber subscriber = new Subscriber(call, action);
+        subscribers.add(subscriber);
+        call.onCompletion(() -> subscribers.remove(subscriber));
     }
 
     /**
      * A subscribed call. Notifications are coalesced, because shards change in bursts: while a run of the action is
      * queued, no other is added, since that run will see all changes.
      */
-    private static final class Follower {
+    private static final class Subscriber {
         private final Call call;
         private final Runnable action;
-        private @Nullable CompletableFuture<?> queued;
+        private @Nullable CompletableFuture<?> queuedRun;
 
-        Follower(Call call, Runnable action) {
+        Subscriber(Call call, Runnable action) {
             this.call = call;
             this.action = action;
         }
 
-        synchronized CompletableFuture<?> poke() {
-            if (queued == null) {
-                queued = call.onEventLoop(() -> {
-                    begin();
+        synchronized CompletableFuture<?> scheduleRun() {
+            if (queuedRun == null) {
+                queuedRun = call.runOnEventLoop(() -> {
+                    clearQueuedRun();
                     action.run();
                 });
             }
-            return queued;
+            return queuedRun;
         }
 
-        private synchronized void begin() {
-            queued = null;
+        private synchronized void clearQueuedRun() {
+            queuedRun = null;
         }
     }
 }

@@ -19,14 +19,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class DecodingTest {
+class RequestDecodingTest {
 
     private static final String JSON = "{\"key\":\"Käfer\"}";
 
     @ParameterizedTest
     @CsvSource({"a+b,a+b", "a%2fb,a/b", "a%252F,a%2F", "K%C3%A4fer,Käfer", "KÃ¤fer,Käfer", "%EF%BF%BD,\uFFFD"})
     void readsASegment(String sent, String meant) {
-        assertThat(Decoding.segment("key", sent)).isEqualTo(meant);
+        assertThat(RequestDecoding.decodePathSegment("key", sent)).isEqualTo(meant);
     }
 
     @ParameterizedTest
@@ -42,7 +42,7 @@ class DecodingTest {
         "%u00e4,%25"
     })
     void explainsAWrongSegment(String sent, String cause) {
-        assertThatThrownBy(() -> Decoding.segment("key", sent))
+        assertThatThrownBy(() -> RequestDecoding.decodePathSegment("key", sent))
                 .isInstanceOf(BadRequestException.class)
                 .hasMessageStartingWith("the key ")
                 .hasMessageContaining(cause);
@@ -57,9 +57,9 @@ class DecodingTest {
             random.nextBytes(bytes);
             String sent = HexFormat.of().withPrefix("%").formatHex(bytes);
             if (Arrays.equals(new String(bytes, UTF_8).getBytes(UTF_8), bytes)) {
-                assertThat(Decoding.segment("key", sent).getBytes(UTF_8)).isEqualTo(bytes);
+                assertThat(RequestDecoding.decodePathSegment("key", sent).getBytes(UTF_8)).isEqualTo(bytes);
             } else {
-                assertThatThrownBy(() -> Decoding.segment("key", sent)).hasMessageContaining("not UTF-8");
+                assertThatThrownBy(() -> RequestDecoding.decodePathSegment("key", sent)).hasMessageContaining("not UTF-8");
             }
         }
     }
@@ -94,6 +94,6 @@ class DecodingTest {
     }
 
     private static JsonObject object(byte[] body) {
-        return Decoding.object(Buffer.buffer(body), "{}");
+        return RequestDecoding.parseJsonObject(Buffer.buffer(body), "{}");
     }
 }

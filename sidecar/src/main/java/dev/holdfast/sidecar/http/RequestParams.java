@@ -17,24 +17,24 @@ import java.util.regex.Pattern;
  * {@link BadRequestException} that says what is allowed. Unknown names are rejected too, because a request with a
  * misspelled field would otherwise run with defaults.
  */
-final class Input {
+final class RequestParams {
 
-    static final Duration SHORTEST = Duration.ofMillis(1);
-    static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
+    static final Duration MIN_DURATION = Duration.ofMillis(1);
+    static final Duration MAX_WAIT = Duration.ofMinutes(5);
 
     /**
      * Matches a duration in the form {@code H:MM:SS}, as Python prints a {@code timedelta} and .NET a {@code TimeSpan}.
      */
-    private static final Pattern CLOCK_TIME = Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
+    private static final Pattern CLOCK_DURATION_PATTERN = Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
 
     private final JsonObject values;
 
-    private Input(JsonObject values, String kind, List<String> known) {
+    private RequestParams(JsonObject values, String kind, List<String> allowedNames) {
         this.values = values;
         for (String name : values.fieldNames()) {
-            if (!known.contains(name)) {
+            if (!allowedNames.contains(name)) {
                 throw new BadRequestException("unknown " + kind + " \"" + name + "\"; known: "
-                        + (known.isEmpty() ? "none" : String.join(", ", known)));
+                        + (allowedNames.isEmpty() ? "none" : String.join(", ", allowedNames)));
             }
         }
     }
@@ -42,9 +42,9 @@ final class Input {
     /**
      * Parses the query parameters, and rejects unknown or repeated ones.
      *
-     * @param known all parameters that the route accepts
+     * @param allowedNames all parameters that the route accepts
      */
-    static Input ofQuery(Call call, String... known) {
+    static RequestParams parseQuery(Call call, String... allowedNames) {
         JsonObject values = new JsonObject();
         if (call.request().query() != null) {
             MultiMap query = call.query();
@@ -55,20 +55,20 @@ final class Input {
                 values.put(name, query.get(name));
             }
         }
-        return new Input(values, "query parameter", List.of(known));
+        return new RequestParams(values, "query parameter", List.of(allowedNames));
     }
 
     /**
      * Parses the body as a JSON object, and rejects unknown fields. A missing body counts as an empty object.
      *
      * @param example a valid body, for the error message
-     * @param known all fields that the route accepts
+     * @param allowedNames all fields that the route accepts
      */
-    static Input ofBody(Call call, String example, String... known) {
-        return new Input(Decoding.object(call.body(), example), "field", List.of(known));
+    static RequestParams parseBody(Call call, String example, String... allowedNames) {
+        return new RequestParams(RequestDecoding.parseJsonObject(call.body(), example), "field", List.of(allowedNames));
     }
 
-    Optional<String> text(String name) {
+    Optional<String> optionalString(String name) {
         Object value = values.getValue(name);
         return switch (value) {
             case null -> Optional.empty();
@@ -78,7 +78,7 @@ final class Input {
     }
 
     /** Returns a required field that is a list of strings. */
-    List<String> texts(String name) {
+    List<String> requiredStrings(String name) {
         if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(String.class::isInstance)) {
             return list.stream().map(String.class::cast).toList();
         }
@@ -88,23 +88,23 @@ final class Input {
     /**
      * Returns a required field that is a list of JSON objects.
      *
-     * @param known all fields that each object may have
+     * @param allowedNames all fields that each object may have
      */
-    List<Input> objects(String name, String... known) {
+    List<RequestParams> requiredObjects(String name, String... allowedNames) {
         if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(JsonObject.class::isInstance)) {
-            List<String> fields = List.of(known);
+            List<String> fields = List.of(allowedNames);
             return list.stream()
-                    .map(each -> new Input((JsonObject) each, "field", fields))
+                    .map(each -> new RequestParams((JsonObject) each, "field", fields))
                     .toList();
         }
-        throw new BadRequestException(name + " must be a list of objects with the fields " + String.join(", ", known));
+        throw new BadRequestException(name + " must be a list of objects with the fields " + String.join(", ", allowedNames));
     }
 
     /**
      * Returns an optional integer. It also accepts {@code 7.0}, from languages without an integer type, and
      * {@code "7"}, from Protobuf and shell scripts.
      */
-    Optional<Long> number(String name) {
+    Optional<Long> optionalLong(String name) {
         Object value = values.getValue(name);
         return switch (value) {
             case null -> Optional.empty();
@@ -113,7 +113,7 @@ final class Input {
             case Double number
             when number == Math.rint(number) && Math.abs(number) < 0x1p53 -> Optional.of(number.longValue());
             case String text when text.matches("\\d{1,18}") -> Optional.of(Long.parseLong(text));
-            default -> throw new BadRequestException(name + " is " + shown(value) + "; give a whole number");
+            default -> throw new BadRequestException(name + " is " + describeValue(value) + "; give a whole number");
         };
     }
 
@@ -121,7 +121,7 @@ final class Input {
      * Returns an optional boolean. It ignores case and accepts 1 and 0, because Python and C# write {@code True} in a
      * query, R writes {@code TRUE}, and PHP and Perl write {@code 1}.
      */
-    Optional<Boolean> truth(String name) {
+    Optional<Boolean> optionalBoolean(String name) {
         return Optional.ofNullable(values.getValue(name))
                 .map(value -> switch (value.toString().toLowerCase(Locale.ROOT)) {
                     case "true", "1" -> true;
@@ -131,7 +131,7 @@ final class Input {
     }
 
     /** Formats a value for an error message, so that a string can be told apart from a number. */
-    static String shown(Object value) {
+    static String describeValue(Object value) {
         return value instanceof String text ? "the text \"" + text + "\"" : value.toString();
     }
 
@@ -139,25 +139,25 @@ final class Input {
      * Returns the optional field {@code leaseDuration}. If it is too long, the error message explains how to hold a key
      * for longer.
      */
-    Optional<Duration> leaseDuration(Duration most) {
-        return duration(
+    Optional<Duration> leaseDuration(Duration max) {
+        return optionalDuration(
                 "leaseDuration",
                 LeaseTiming.SHORTEST,
-                most,
+                max,
                 ". No lease exceeds the maxLeaseDuration of the lock or its node set. To hold a key for longer, renew its lease in time"
                         + " with POST /v1/leases/{leaseId}/renew, or acquire it with \"autoRenew\":true");
     }
 
-    Optional<Duration> duration(String name, Duration least, Duration most) {
-        return duration(name, least, most, "");
+    Optional<Duration> optionalDuration(String name, Duration min, Duration max) {
+        return optionalDuration(name, min, max, "");
     }
 
     /**
      * Returns an optional duration, and checks that it is within the range.
      *
-     * @param ifTooLong a hint that is appended to the error message if the duration exceeds the maximum
+     * @param tooLongHint a hint that is appended to the error message if the duration exceeds the maximum
      */
-    private Optional<Duration> duration(String name, Duration least, Duration most, String ifTooLong) {
+    private Optional<Duration> optionalDuration(String name, Duration min, Duration max, String tooLongHint) {
         Object value = values.getValue(name);
         if (value == null) {
             return Optional.empty();
@@ -165,15 +165,15 @@ final class Input {
         Duration duration;
         try {
             duration =
-                    DurationText.parse(CLOCK_TIME.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
+                    DurationText.parse(CLOCK_DURATION_PATTERN.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
         } catch (IllegalArgumentException e) {
             throw new BadRequestException(name + ": " + e.getMessage(), e);
         }
-        boolean isTooLong = duration.compareTo(most) > 0;
-        if (isTooLong || duration.compareTo(least) < 0) {
-            String longest = most.toMillisPart() == 0 ? most.toSeconds() + "s" : most.toMillis() + "ms";
-            throw new BadRequestException(name + " is " + value + "; allowed: " + least.toMillis() + "ms to " + longest
-                    + (isTooLong ? ifTooLong : ""));
+        boolean isTooLong = duration.compareTo(max) > 0;
+        if (isTooLong || duration.compareTo(min) < 0) {
+            String maxText = max.toMillisPart() == 0 ? max.toSeconds() + "s" : max.toMillis() + "ms";
+            throw new BadRequestException(name + " is " + value + "; allowed: " + min.toMillis() + "ms to " + maxText
+                    + (isTooLong ? tooLongHint : ""));
         }
         return Optional.of(duration);
     }

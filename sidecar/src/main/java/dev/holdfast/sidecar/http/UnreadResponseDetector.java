@@ -24,15 +24,15 @@ import java.util.concurrent.TimeUnit;
  * polls for the reset. It writes nothing after the response, because those bytes would stay unread and cause a reset
  * too.
  */
-final class AnswerReceipt extends ChannelDuplexHandler {
+final class UnreadResponseDetector extends ChannelDuplexHandler {
 
-    private static final long FIRST_PAUSE_MILLIS = 10;
+    private static final long INITIAL_CHECK_DELAY_MILLIS = 10;
 
     /**
      * The longest delay between two checks for a reset. The delay doubles each time, so the checks last about five
      * seconds in total.
      */
-    private static final long LONGEST_PAUSE_MILLIS = 2560;
+    private static final long MAX_CHECK_DELAY_MILLIS = 2560;
 
     /**
      * How long the sidecar waits for a client that sent {@code Connection: close} to disconnect first. After that, the
@@ -40,27 +40,27 @@ final class AnswerReceipt extends ChannelDuplexHandler {
      */
     private static final long LINGER_MILLIS = 20;
 
-    private final Runnable onUnread;
+    private final Runnable onUnreadResponse;
 
     /** Whether the client expects the sidecar to close the connection after the response. */
-    private boolean closesAfterAnswer;
+    private boolean closesAfterResponse;
 
-    private AnswerReceipt(boolean closesAfterAnswer, Runnable onUnread) {
-        this.closesAfterAnswer = closesAfterAnswer;
-        this.onUnread = onUnread;
+    private UnreadResponseDetector(boolean closesAfterResponse, Runnable onUnreadResponse) {
+        this.closesAfterResponse = closesAfterResponse;
+        this.onUnreadResponse = onUnreadResponse;
     }
 
     /**
      * Installs a detector on the call's connection. Call it right before the response is written.
      *
-     * @param onUnread called if the client disconnects without reading the response, possibly more than once
+     * @param onUnreadResponse called if the client disconnects without reading the response, possibly more than once
      */
-    static void expect(Call call, Runnable onUnread) {
+    static void install(Call call, Runnable onUnreadResponse) {
         assert Context.isOnEventLoopThread();
         Channel channel = NettyChannels.of(call.request().connection());
         // Without this option, Netty would close the channel as soon as the client half-closes the connection.
         channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        channel.pipeline().addFirst(new AnswerReceipt(call.endsConnection(), onUnread));
+        channel.pipeline().addFirst(new UnreadResponseDetector(call.closesConnection(), onUnreadResponse));
     }
 
     /**
@@ -75,12 +75,12 @@ final class AnswerReceipt extends ChannelDuplexHandler {
 
     @Override
     public void close(ChannelHandlerContext context, ChannelPromise promise) {
-        if (closesAfterAnswer) {
-            closesAfterAnswer = false;
+        if (closesAfterResponse) {
+            closesAfterResponse = false;
             context.channel().closeFuture().addListener(_ -> promise.trySuccess());
             // Uses two chained timers, because a busy event loop may fire the first one before it has noticed that the
             // client has disconnected.
-            Runnable end = () -> context.executor().schedule(() -> endAnswer(context), 1, TimeUnit.MILLISECONDS);
+            Runnable end = () -> context.executor().schedule(() -> shutdownOutput(context), 1, TimeUnit.MILLISECONDS);
             context.executor().schedule(end, LINGER_MILLIS, TimeUnit.MILLISECONDS);
         } else {
             context.close(promise);
@@ -88,11 +88,11 @@ final class AnswerReceipt extends ChannelDuplexHandler {
     }
 
     /** Half-closes the connection on the sidecar's side, because some clients read the response until end of stream. */
-    private static void endAnswer(ChannelHandlerContext context) {
+    private static void shutdownOutput(ChannelHandlerContext context) {
         DuplexChannel channel = (DuplexChannel) context.channel();
         if (!channel.isInputShutdown()) {
             channel.shutdownOutput();
-            context.executor().schedule(() -> context.close(), 2 * LONGEST_PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+            context.executor().schedule(() -> context.close(), 2 * MAX_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -106,23 +106,23 @@ final class AnswerReceipt extends ChannelDuplexHandler {
             if (((DuplexChannel) context.channel()).isOutputShutdown()) {
                 context.close();
             } else {
-                look(context, FIRST_PAUSE_MILLIS);
+                pollForReset(context, INITIAL_CHECK_DELAY_MILLIS);
             }
         }
         context.fireUserEventTriggered(event);
     }
 
-    private void look(ChannelHandlerContext context, long pauseMillis) {
+    private void pollForReset(ChannelHandlerContext context, long delayMillis) {
         if (!context.channel().isOpen()) {
             return;
         }
         if (isReset(context.channel())) {
-            onUnread.run();
+            onUnreadResponse.run();
             context.close();
-        } else if (pauseMillis > LONGEST_PAUSE_MILLIS) {
+        } else if (delayMillis > MAX_CHECK_DELAY_MILLIS) {
             context.close();
         } else {
-            context.executor().schedule(() -> look(context, 2 * pauseMillis), pauseMillis, TimeUnit.MILLISECONDS);
+            context.executor().schedule(() -> pollForReset(context, 2 * delayMillis), delayMillis, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -143,7 +143,7 @@ final class AnswerReceipt extends ChannelDuplexHandler {
     @Override
     @SuppressWarnings("deprecation") // Deprecated in ChannelHandler, but not in ChannelInboundHandler.
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        onUnread.run();
+        onUnreadResponse.run();
         context.fireExceptionCaught(cause);
     }
 }

@@ -10,11 +10,11 @@ import java.util.HexFormat;
  * A 128-bit hash of a lock name, a key, and a request id or Dapr owner name, which together may take kilobytes. It is
  * stored with saved leases, which another sidecar version may resume, so the computation must not change.
  */
-record Digest(long high, long low) {
+record CallerDigest(long highBits, long lowBits) {
 
     private static final HexFormat HEX = HexFormat.of();
 
-    static Digest of(String lock, Key key, String name) {
+    static CallerDigest of(String lock, Key key, String name) {
         // The length prefix marks where the name ends, because both the name and the key may contain slashes.
         String all = lock + '/' + name.length() + '/' + name + key.text();
         try {
@@ -25,12 +25,12 @@ record Digest(long high, long low) {
         }
     }
 
-    /** Parses the hexadecimal form that {@link #text} returns. */
-    static Digest parse(String text) {
-        return new Digest(HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));
+    /** Parses the hexadecimal form that {@link #toHex} returns. */
+    static CallerDigest parse(String text) {
+        return new CallerDigest(HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));
     }
 
-    String text() {
-        return HEX.toHexDigits(high) + HEX.toHexDigits(low);
+    String toHex() {
+        return HEX.toHexDigits(highBits) + HEX.toHexDigits(lowBits);
     }
 }

@@ -15,13 +15,13 @@ import java.util.concurrent.ConcurrentHashMap;
  * and each of its requests would block a key for another lease. A live client simply retries, so equal pids in two
  * containers do no harm. Thread-safe.
  */
-final class WaitingProcesses {
+final class FrozenClientCanceller {
 
     /**
      * The wait settings of requests that are not tracked. Such a request fails as soon as another one gets the key, so
      * they never acquire it one after the other.
      */
-    private static final Set<Duration> WITHOUT_WAIT =
+    private static final Set<Duration> NON_QUEUEING_WAITS =
             Set.of(Duration.ZERO, Contender.WHILE_VANISHED, Contender.WHILE_OVERDUE);
 
     /** The acquire requests that are waiting. The pod's limit on keys limits the size of this set. */
@@ -29,9 +29,9 @@ final class WaitingProcesses {
 
     private record Waiter(String pid, Runnable cancel) {}
 
-    void add(String pid, Terms terms, CompletableFuture<Outcome> request) {
+    void track(String pid, Terms terms, CompletableFuture<Outcome> request) {
         Waiter waiter = new Waiter(pid, () -> request.complete(new Outcome.Cancelled()));
-        if (!WITHOUT_WAIT.contains(terms.patience())) {
+        if (!NON_QUEUEING_WAITS.contains(terms.patience())) {
             waiters.add(waiter);
         }
         request.whenComplete((outcome, _) -> {
@@ -40,14 +40,14 @@ final class WaitingProcesses {
                 // This callback runs before the key is released, so the process's next request cannot acquire it first.
                 lease.ended().thenRun(() -> {
                     if (lease.ending().equals(Optional.of(Ending.EXPIRED))) {
-                        cancelAllOf(pid);
+                        cancelRequestsOfProcess(pid);
                     }
                 });
             }
         });
     }
 
-    private void cancelAllOf(String frozen) {
-        waiters.stream().filter(it -> it.pid.equals(frozen)).forEach(it -> it.cancel.run());
+    private void cancelRequestsOfProcess(String frozenPid) {
+        waiters.stream().filter(it -> it.pid.equals(frozenPid)).forEach(it -> it.cancel.run());
     }
 }

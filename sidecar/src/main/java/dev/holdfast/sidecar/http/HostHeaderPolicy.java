@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * rebinding, the {@code Host} header contains the foreign page's host name. In other cross-site requests,
  * {@code Origin} contains it, or {@code Sec-Fetch-Site} is {@code cross-site}.
  */
-enum HostCheck {
+enum HostHeaderPolicy {
     /**
      * The policy in a pod: allows only loopback host names, because the pod's containers share the sidecar's network.
      */
@@ -26,42 +26,42 @@ enum HostCheck {
      * The policy on a developer's machine: also allows IP addresses, and the names by which containers reach their
      * host.
      */
-    MACHINE("localhost, an IP address, host.docker.internal or host.containers.internal");
+    DEVELOPER_MACHINE("localhost, an IP address, host.docker.internal or host.containers.internal");
 
-    private static final Set<String> LOCAL = Set.of("localhost", "127.0.0.1", "::1", "[::1]");
+    private static final Set<String> LOOPBACK_HOSTS = Set.of("localhost", "127.0.0.1", "::1", "[::1]");
 
     /**
      * Matches the names by which containers reach their host in Docker, Podman, Lima, minikube and others. Allowing
      * them is safe, because public DNS has no names under {@code internal}.
      */
-    private static final Pattern HOST_OF_CONTAINERS = Pattern.compile("(host|gateway)\\.[a-z0-9-]+\\.internal");
+    private static final Pattern CONTAINER_HOST_PATTERN = Pattern.compile("(host|gateway)\\.[a-z0-9-]+\\.internal");
 
-    private final String advice;
+    private final String allowedHostsHint;
 
-    HostCheck(String advice) {
-        this.advice = advice;
+    HostHeaderPolicy(String allowedHostsHint) {
+        this.allowedHostsHint = allowedHostsHint;
     }
 
     /** Returns the error response for a forbidden request; empty if the request is allowed. */
-    Optional<Problem> refusal(HttpServerRequest request) {
+    Optional<Problem> checkRequest(HttpServerRequest request) {
         HostAndPort authority = request.authority();
         String host = authority == null ? "" : authority.host();
         String origin = request.getHeader(HttpHeaders.ORIGIN);
-        if (!admits(host.toLowerCase(Locale.ROOT))) {
-            return forbidden("Host is \"" + host + "\"; use " + advice);
+        if (!allowsHost(host.toLowerCase(Locale.ROOT))) {
+            return forbidden("Host is \"" + host + "\"; use " + allowedHostsHint);
         }
         if (origin != null) {
-            return isLocal(origin) ? Optional.empty() : forbidden("Origin is \"" + origin + "\"; use " + POD.advice);
+            return isLoopbackOrigin(origin) ? Optional.empty() : forbidden("Origin is \"" + origin + "\"; use " + POD.allowedHostsHint);
         }
         return "cross-site".equals(request.getHeader("Sec-Fetch-Site"))
-                ? forbidden("Sec-Fetch-Site is \"cross-site\"; use " + POD.advice)
+                ? forbidden("Sec-Fetch-Site is \"cross-site\"; use " + POD.allowedHostsHint)
                 : Optional.empty();
     }
 
-    private boolean admits(String host) {
-        return LOCAL.contains(host)
-                || (this == MACHINE
-                        && (HOST_OF_CONTAINERS.matcher(host).matches()
+    private boolean allowsHost(String host) {
+        return LOOPBACK_HOSTS.contains(host)
+                || (this == DEVELOPER_MACHINE
+                        && (CONTAINER_HOST_PATTERN.matcher(host).matches()
                                 || NetUtil.isValidIpV4Address(host)
                                 || NetUtil.isValidIpV6Address(host)));
     }
@@ -70,10 +70,10 @@ enum HostCheck {
         return Optional.of(new Problem(403, "Forbidden", detail));
     }
 
-    private static boolean isLocal(String origin) {
+    private static boolean isLoopbackOrigin(String origin) {
         try {
             @Nullable String host = URI.create(origin).getHost();
-            return host != null && LOCAL.contains(host);
+            return host != null && LOOPBACK_HOSTS.contains(host);
         } catch (IllegalArgumentException _) {
             return false;
         }

@@ -12,21 +12,21 @@ import java.io.IOException;
  * Detects which side closed a connection, because Vert.x reports a close by either side, and any error, in the same
  * way. Use it on the event loop only.
  */
-final class HangUpWatch extends ChannelDuplexHandler {
+final class DisconnectDetector extends ChannelDuplexHandler {
 
     private final DuplexChannel channel;
     private boolean isReset;
-    private boolean isClosedHere;
-    private boolean hasMoreInput;
+    private boolean isClosedBySidecar;
+    private boolean hasReceivedExitSignal;
 
-    private HangUpWatch(DuplexChannel channel) {
+    private DisconnectDetector(DuplexChannel channel) {
         this.channel = channel;
     }
 
     /** Installs a detector on the connection of a call that lasts until the connection closes. */
-    static HangUpWatch of(Call call) {
-        HangUpWatch watch =
-                new HangUpWatch((DuplexChannel) NettyChannels.of(call.request().connection()));
+    static DisconnectDetector install(Call call) {
+        DisconnectDetector watch =
+                new DisconnectDetector((DuplexChannel) NettyChannels.of(call.request().connection()));
         watch.channel.pipeline().addFirst(watch);
         return watch;
     }
@@ -35,18 +35,18 @@ final class HangUpWatch extends ChannelDuplexHandler {
      * Returns who closed the connection, and why. A client process that exits gracefully signals that by sending extra
      * bytes after its request.
      */
-    Close ending() {
-        return !hasCallerHungUp() ? Close.BY_SIDECAR : hasMoreInput ? Close.BY_EXIT : Close.BY_WORKER;
+    Close closeReason() {
+        return !hasClientDisconnected() ? Close.BY_SIDECAR : hasReceivedExitSignal ? Close.BY_EXIT : Close.BY_WORKER;
     }
 
     /** Whether the client closed or reset the connection before the sidecar closed it. */
-    private boolean hasCallerHungUp() {
-        return !isClosedHere && (isReset || channel.isInputShutdown());
+    private boolean hasClientDisconnected() {
+        return !isClosedBySidecar && (isReset || channel.isInputShutdown());
     }
 
     @Override
     public void channelRead(ChannelHandlerContext context, Object bytes) {
-        hasMoreInput = true;
+        hasReceivedExitSignal = true;
         context.fireChannelRead(bytes);
     }
 
@@ -56,7 +56,7 @@ final class HangUpWatch extends ChannelDuplexHandler {
      */
     @Override
     public void close(ChannelHandlerContext context, ChannelPromise promise) {
-        isClosedHere = !hasCallerHungUp();
+        isClosedBySidecar = !hasClientDisconnected();
         context.close(promise);
     }
 

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Serves {@code /v1/locks/:lock/here}, which reports whether a pod of this cluster holds a lock. It is meant for cron
  * jobs and load balancers. The response grants no validity, so it never delays a hand-over.
  */
-final class HereRoutes {
+final class ClusterHolderRoutes {
 
     private static final String PATH = "/v1/locks/:lock/here";
 
@@ -25,24 +25,24 @@ final class HereRoutes {
      * The maximum number of requests on the health port that wait for Redis. It leaves most of that port's connections
      * to the kubelet. These requests do not count against the port's limit on long polls.
      */
-    private static final int MOST_PUBLIC = 100;
+    private static final int MAX_PUBLIC_WAITING_CALLS = 100;
 
     private final Locks locks;
-    private final Map<String, Inspections> inspections = new HashMap<>();
+    private final Map<String, InspectionCoalescer> inspectionsByLock = new HashMap<>();
 
     /** The number of requests on the health port that are waiting for Redis. Only that port's event loop uses it. */
-    private int waitingInPublic;
+    private int publicWaitingCallCount;
 
-    HereRoutes(Locks locks) {
+    ClusterHolderRoutes(Locks locks) {
         this.locks = locks;
-        locks.leaders().forEach((name, lock) -> inspections.put(name, new Inspections(lock.election()::inspect)));
+        locks.leaders().forEach((name, lock) -> inspectionsByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
     }
 
-    void addTo(Routes routes) {
-        routes.get(PATH, locks.leader((call, lock) -> {
-            Input.ofQuery(call);
-            if (!answerAsHolder(call, lock.election(), false) && call.mayWait()) {
-                inspect(call, lock.election(), false);
+    void registerRoutes(Routes routes) {
+        routes.get(PATH, locks.withLeaderLock((call, lock) -> {
+            RequestParams.parseQuery(call);
+            if (!respondIfLeader(call, lock.election(), false) && call.tryStartWaiting()) {
+                inspectAndRespond(call, lock.election(), false);
             }
         }));
     }
@@ -51,32 +51,32 @@ final class HereRoutes {
      * Registers the route on a port that the whole network can reach. It ignores the query string, because load
      * balancers may add their own parameters.
      */
-    void addToPublic(Routes routes) {
-        routes.get(PATH, locks.leader((call, lock) -> {
-            if (!answerAsHolder(call, lock.election(), true) && mayWaitInPublic(call)) {
-                inspect(call, lock.election(), true);
+    void registerPublicRoutes(Routes routes) {
+        routes.get(PATH, locks.withLeaderLock((call, lock) -> {
+            if (!respondIfLeader(call, lock.election(), true) && tryStartPublicWait(call)) {
+                inspectAndRespond(call, lock.election(), true);
             }
         }));
     }
 
-    private boolean mayWaitInPublic(Call call) {
-        if (waitingInPublic >= MOST_PUBLIC) {
-            call.refuse(new Problem(
+    private boolean tryStartPublicWait(Call call) {
+        if (publicWaitingCallCount >= MAX_PUBLIC_WAITING_CALLS) {
+            call.reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "at most " + MOST_PUBLIC + " calls wait for the Redis nodes; ask less often"));
+                    "at most " + MAX_PUBLIC_WAITING_CALLS + " calls wait for the Redis nodes; ask less often"));
             return false;
         }
-        waitingInPublic++;
-        call.atEnd(() -> waitingInPublic--);
+        publicWaitingCallCount++;
+        call.onCompletion(() -> publicWaitingCallCount--);
         return true;
     }
 
     /** Responds if this pod is the leader. Otherwise returns false without responding. */
-    private static boolean answerAsHolder(Call call, Election election, boolean isPublic) {
+    private static boolean respondIfLeader(Call call, Election election, boolean isPublic) {
         Leadership leadership = election.leadership();
         if (leadership instanceof Leadership.Leading) {
-            answer(call, election, true, LockState.of(election, leadership).getJsonObject("holder"), isPublic);
+            respond(call, election, true, LockState.render(election, leadership).getJsonObject("holder"), isPublic);
             return true;
         }
         return false;
@@ -86,18 +86,18 @@ final class HereRoutes {
      * Reads the holder from Redis and responds. The cached holder is not enough, because a standby that is cut off from
      * Redis still remembers the last holder that it saw.
      */
-    private void inspect(Call call, Election election, boolean isPublic) {
-        Objects.requireNonNull(inspections.get(election.lock())).await(call, found -> {
-            if (answerAsHolder(call, election, isPublic)) {
+    private void inspectAndRespond(Call call, Election election, boolean isPublic) {
+        Objects.requireNonNull(inspectionsByLock.get(election.lock())).whenInspected(call, found -> {
+            if (respondIfLeader(call, election, isPublic)) {
                 return;
             }
             JsonObject holder =
-                    LockState.holder(holder(election, found), election.cluster().isPresent());
-            answer(call, election, !(found instanceof Inspection.Unknown), holder, isPublic);
+                    LockState.holderJson(remoteHolder(election, found), election.cluster().isPresent());
+            respond(call, election, !(found instanceof Inspection.Unknown), holder, isPublic);
         });
     }
 
-    private static Optional<Holder> holder(Election election, Inspection found) {
+    private static Optional<Holder> remoteHolder(Election election, Inspection found) {
         if (found instanceof Inspection.Unknown) {
             return Optional.empty();
         }
@@ -112,7 +112,7 @@ final class HereRoutes {
                 : Optional.empty();
     }
 
-    private static void answer(
+    private static void respond(
             Call call, Election election, boolean isKnown, @Nullable JsonObject holder, boolean isPublic) {
         boolean isHere = holder != null
                 && Optional.ofNullable(holder.getString("cluster")).equals(election.cluster());
@@ -124,6 +124,6 @@ final class HereRoutes {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("here", isHere);
         election.cluster().ifPresent(own -> json.put("cluster", own));
         call.response().putHeader(HttpHeaders.CACHE_CONTROL, "no-store");
-        call.answer(isHere ? 200 : isKnown ? 423 : 503, json.put("holder", holder));
+        call.respond(isHere ? 200 : isKnown ? 423 : 503, json.put("holder", holder));
     }
 }

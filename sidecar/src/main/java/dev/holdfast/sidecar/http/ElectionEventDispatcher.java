@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  * Dispatches an election's events to the long polls and event streams that wait for them, each on its own event loop.
  * Thread-safe.
  */
-final class LockEvents {
+final class ElectionEventDispatcher {
 
     private final Election election;
     private final Set<Listener> listeners = ConcurrentHashMap.newKeySet();
-    private final AtomicReference<@Nullable Runnable> onNextRequest = new AtomicReference<>();
+    private final AtomicReference<@Nullable Runnable> pendingActionForNextRequest = new AtomicReference<>();
     private volatile boolean isAtRisk;
 
     /** Subscribes to the election. Create it before the election starts, so that it misses no events. */
-    LockEvents(Election election) {
+    ElectionEventDispatcher(Election election) {
         this.election = election;
         election.addListener(event -> {
             switch (event) {
@@ -32,7 +32,7 @@ final class LockEvents {
                 default -> {}
             }
             return CompletableFuture.allOf(listeners.stream()
-                    .map(listener -> listener.call().onEventLoop(listener.action()))
+                    .map(listener -> listener.call().runOnEventLoop(listener.action()))
                     .toArray(CompletableFuture[]::new));
         });
     }
@@ -43,11 +43,11 @@ final class LockEvents {
     }
 
     /**
-     * Runs the action that is pending from {@link #whenObserved}, if any. Call it for each request whose response tells
+     * Runs the action that is pending from {@link #runWhenApplicationWatches}, if any. Call it for each request whose response tells
      * the application whether it holds the lock.
      */
-    void onRequest() {
-        Runnable waiting = onNextRequest.getAndSet(null);
+    void onApplicationRequest() {
+        Runnable waiting = pendingActionForNextRequest.getAndSet(null);
         if (waiting != null) {
             waiting.run();
         }
@@ -55,12 +55,12 @@ final class LockEvents {
 
     /**
      * Runs the action immediately if a call is listening, and otherwise at the application's next request for the lock.
-     * See {@link ApiServer#whenObserved}.
+     * See {@link ApiServer#runWhenApplicationWatches}.
      */
-    void whenObserved(Runnable action) {
-        onNextRequest.set(action);
+    void runWhenApplicationWatches(Runnable action) {
+        pendingActionForNextRequest.set(action);
         if (!listeners.isEmpty()) {
-            onRequest();
+            onApplicationRequest();
         }
     }
 
@@ -70,7 +70,7 @@ final class LockEvents {
 
     /** Runs the action after each election event, until the call completes. */
     void listen(Call call, Runnable action) {
-        call.atEnd(listenUntilStopped(call, action));
+        call.onCompletion(listenUntilStopped(call, action));
     }
 
     /**
@@ -81,22 +81,22 @@ final class LockEvents {
     Runnable listenUntilStopped(Call call, Runnable action) {
         Listener listener = new Listener(call, action);
         listeners.add(listener);
-        onRequest();
+        onApplicationRequest();
         return () -> listeners.remove(listener);
     }
 
     /**
-     * Implements a long poll: runs {@code answer} as soon as the condition holds, or when the timeout expires. The
+     * Implements a long poll: runs {@code respond} as soon as the condition holds, or when the timeout expires. The
      * condition is checked again after each election event.
      */
-    static void await(Call call, List<LockEvents> elections, BooleanSupplier isMet, Duration timeout, Runnable answer) {
+    static void longPoll(Call call, List<ElectionEventDispatcher> elections, BooleanSupplier condition, Duration timeout, Runnable respond) {
         Runnable check = () -> {
-            if (!call.isOver() && isMet.getAsBoolean()) {
-                answer.run();
+            if (!call.isCompleted() && condition.getAsBoolean()) {
+                respond.run();
             }
         };
-        long timer = call.vertx().setTimer(timeout.toMillis(), _ -> answer.run());
-        call.atEnd(() -> call.vertx().cancelTimer(timer));
+        long timer = call.vertx().setTimer(timeout.toMillis(), _ -> respond.run());
+        call.onCompletion(() -> call.vertx().cancelTimer(timer));
         elections.forEach(events -> events.listen(call, check));
         check.run();
     }

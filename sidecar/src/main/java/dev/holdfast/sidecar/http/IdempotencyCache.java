@@ -21,68 +21,68 @@ import org.jspecify.annotations.Nullable;
  * Makes acquire requests with a request id idempotent, so that a retry gets the same lease. A request is remembered
  * while it waits, while its lease is held, and for one lease duration afterwards. Thread-safe.
  */
-final class Requests {
+final class IdempotencyCache {
 
     /** The maximum number of requests that are remembered after their leases have ended. Each takes about 200 bytes. */
-    static final int MOST_ENDED = 10_000;
+    static final int MAX_ENDED_REQUESTS = 10_000;
 
-    private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
+    private static final Pattern REQUEST_ID_PATTERN = Pattern.compile("[A-Za-z0-9_-]{1,64}");
 
     /** The requests that are waiting or hold a lease. The pod's limit on keys limits the size of this map. */
-    private final Map<Digest, Remembered> current = new HashMap<>();
+    private final Map<CallerDigest, CachedRequest> activeRequests = new HashMap<>();
 
     /** The requests that were cancelled or whose leases have ended, oldest first. */
-    private final SequencedMap<Digest, Ended> ended = new LinkedHashMap<>();
+    private final SequencedMap<CallerDigest, EndedRequest> endedRequests = new LinkedHashMap<>();
 
     /**
      * Returns the cache key of a request for a single lock key.
      *
      * @throws BadRequestException if the request id is invalid; the message says what is allowed
      */
-    static Digest id(String lock, Key key, String text) {
-        return Digest.of(lock, key, checked(text));
+    static CallerDigest cacheKey(String lock, Key key, String text) {
+        return CallerDigest.of(lock, key, validateRequestId(text));
     }
 
     /**
      * Returns the cache key of a request for several lock keys. It never equals that of a single-key request, because
      * it uses a plus sign, which request ids cannot contain.
      */
-    static Digest id(String lock, List<Key> keys, String text) {
+    static CallerDigest cacheKey(String lock, List<Key> keys, String text) {
         String all = keys.stream()
                 .map(key -> "+" + key.text().length() + ':' + key.text())
                 .collect(Collectors.joining());
-        return Digest.of(lock, keys.getFirst(), checked(text) + all);
+        return CallerDigest.of(lock, keys.getFirst(), validateRequestId(text) + all);
     }
 
-    private static String checked(String text) {
-        if (!ID.matcher(text).matches()) {
+    private static String validateRequestId(String text) {
+        if (!REQUEST_ID_PATTERN.matcher(text).matches()) {
             throw new BadRequestException("requestId is \"" + text + "\"; use 1 to 64 letters, digits, '-' and '_'");
         }
         return text;
     }
 
     /** The earlier request with this id, if it is still remembered. */
-    synchronized Optional<Remembered> find(Digest id, Tick now) {
-        Remembered request = current.get(id);
+    synchronized Optional<CachedRequest> find(CallerDigest id, Tick now) {
+        CachedRequest request = activeRequests.get(id);
         if (request != null) {
             return Optional.of(request);
         }
-        return Optional.ofNullable(ended.get(id))
-                .filter(it -> !it.isOver(now))
-                .map(it -> new Remembered(it.terms(), null));
+        return Optional.ofNullable(endedRequests.get(id))
+                .filter(it -> !it.isExpired(now))
+                .map(it -> new CachedRequest(it.terms(), null));
     }
 
-    void remember(Digest id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
-        Remembered request = new Remembered(terms, outcome);
+    void remember(CallerDigest id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
+        CachedRequest request = new CachedRequest(terms, outcome);
         synchronized (this) {
-            ended.remove(id);
-            current.put(id, request);
+            endedRequests.remove(id);
+            activeRequests.put(id, request);
         }
         outcome.whenComplete((known, _) -> {
             if (known instanceof Outcome.Acquired(var lease)) {
                 lease.ended().thenRun(() -> {
-                    Ended end = new Ended(terms, clock.get());
-                    if (end(id, request, end)) {
+                    EndedRequest end = new EndedRequest(terms, clock.get());
+                    if (markEnded(id, request, end)) {
                         lease.givenBack().thenRun(() -> forget(id, end));
                     }
                 });
@@ -94,11 +94,11 @@ final class Requests {
     }
 
     /** Moves a request whose lease has ended to the ended requests. Returns false if it has already been removed. */
-    private synchronized boolean end(Digest id, Remembered request, Ended end) {
-        if (!current.remove(id, request)) {
+    private synchronized boolean markEnded(CallerDigest id, CachedRequest request, EndedRequest end) {
+        if (!activeRequests.remove(id, request)) {
             return false;
         }
-        add(id, end);
+        addEndedAndEvict(id, end);
         return true;
     }
 
@@ -106,26 +106,26 @@ final class Requests {
      * Marks the request id as used up, as if its lease had ended, so that retries are rejected. Returns the outcome of
      * the request if it is still waiting or holds a lease.
      */
-    synchronized Optional<CompletableFuture<Outcome>> cancel(Digest id, Terms terms, Tick now) {
-        add(id, new Ended(terms, now));
-        return Optional.ofNullable(current.remove(id)).map(Remembered::outcome);
+    synchronized Optional<CompletableFuture<Outcome>> cancel(CallerDigest id, Terms terms, Tick now) {
+        addEndedAndEvict(id, new EndedRequest(terms, now));
+        return Optional.ofNullable(activeRequests.remove(id)).map(CachedRequest::outcome);
     }
 
-    private void add(Digest id, Ended end) {
-        ended.putLast(id, end);
-        while (!ended.isEmpty()
-                && (ended.size() > MOST_ENDED || ended.firstEntry().getValue().isOver(end.at()))) {
-            ended.pollFirstEntry();
+    private void addEndedAndEvict(CallerDigest id, EndedRequest end) {
+        endedRequests.putLast(id, end);
+        while (!endedRequests.isEmpty()
+                && (endedRequests.size() > MAX_ENDED_REQUESTS || endedRequests.firstEntry().getValue().isExpired(end.endedAt()))) {
+            endedRequests.pollFirstEntry();
         }
     }
 
     /** Removes a request whose outcome no client has received, so that a retry starts a new acquisition. */
-    synchronized void forget(Digest id, Remembered request) {
-        current.remove(id, request);
+    synchronized void forget(CallerDigest id, CachedRequest request) {
+        activeRequests.remove(id, request);
     }
 
-    private synchronized void forget(Digest id, Ended end) {
-        ended.remove(id, end);
+    private synchronized void forget(CallerDigest id, EndedRequest end) {
+        endedRequests.remove(id, end);
     }
 
     /**
@@ -133,12 +133,12 @@ final class Requests {
      *
      * @param outcome null once the lease has ended, because keeping the lease would take much more memory
      */
-    record Remembered(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
+    record CachedRequest(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
 
-    private record Ended(Terms terms, Tick at) {
+    private record EndedRequest(Terms terms, Tick endedAt) {
 
-        boolean isOver(Tick now) {
-            return now.leastSince(at) > terms.leaseDuration().toNanos();
+        boolean isExpired(Tick now) {
+            return now.leastSince(endedAt) > terms.leaseDuration().toNanos();
         }
     }
 }

@@ -10,37 +10,37 @@ import org.jspecify.annotations.Nullable;
  * application that never releases shards explicitly would leave a moving shard idle until its granted validity expires.
  * So it is notified of the move only shortly before that. Use it on the event loop only.
  */
-final class PollingPace {
-    private static final long SHORTEST_NOTICE = Duration.ofSeconds(1).toNanos();
+final class PollIntervalTracker {
+    private static final long MIN_NOTICE_NANOS = Duration.ofSeconds(1).toNanos();
 
     /** A ring buffer of the intervals between the most recent polls, in nanoseconds. */
-    private final long[] rounds = new long[16];
+    private final long[] recentIntervalsNanos = new long[16];
 
-    private long polls;
-    private @Nullable Tick polledAt;
-    private boolean releasesEarly;
+    private long intervalCount;
+    private @Nullable Tick lastPollAt;
+    private boolean releasesShardsEarly;
 
     void onPoll(Tick now) {
-        if (polledAt != null) {
-            rounds[(int) (polls++ % rounds.length)] = now.mostSince(polledAt);
+        if (lastPollAt != null) {
+            recentIntervalsNanos[(int) (intervalCount++ % recentIntervalsNanos.length)] = now.mostSince(lastPollAt);
         }
-        polledAt = now;
+        lastPollAt = now;
     }
 
     /**
      * Records that the application can release shards early, because it sends {@code finished=true}, resigns, uses a
      * worker id or streams events. From then on, it is notified of each move immediately.
      */
-    void onEarlyRelease() {
-        releasesEarly = true;
+    void markReleasesShardsEarly() {
+        releasesShardsEarly = true;
     }
 
     /**
      * Whether a moving shard has enough validity left for another round of work: more than twice the longest recent
      * poll interval, and more than one second. Always false for an application that releases shards early.
      */
-    boolean allowsAnotherRound(Duration promise) {
-        long notice = Math.max(SHORTEST_NOTICE, 2 * Arrays.stream(rounds).max().orElseThrow());
-        return !releasesEarly && polls > 0 && promise.toNanos() > notice;
+    boolean allowsAnotherRound(Duration validity) {
+        long notice = Math.max(MIN_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
+        return !releasesShardsEarly && intervalCount > 0 && validity.toNanos() > notice;
     }
 }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** The API of the leader-elector sidecars. */
 @Timeout(90)
-class ElectorRoutesTest {
+class LeaderElectorRoutesTest {
 
     @Test
     void holderIsShownAndItsChangeIsStreamed() throws Exception {

@@ -14,52 +14,52 @@ import java.util.Optional;
  * Decodes path segments and request bodies strictly. Invalid UTF-8 is rejected, because a lenient decoder would map
  * different keys to the same string. Invalid input causes a {@link BadRequestException} that says what to send.
  */
-final class Decoding {
+final class RequestDecoding {
 
     /** The maximum number of characters of an invalid body that the error message quotes. */
-    private static final int SHOWN = 60;
+    private static final int MAX_QUOTED_BODY_CHARS = 60;
 
-    private Decoding() {}
+    private RequestDecoding() {}
 
     /**
      * Percent-decodes a path segment as UTF-8. Raw non-ASCII bytes are treated like their percent-encoded form.
      *
      * @param name the name of the path parameter, for the error message
-     * @param sent the raw segment with one character per byte, as Netty reads the request line
+     * @param raw the raw segment with one character per byte, as Netty reads the request line
      */
-    static String segment(String name, String sent) {
-        if (isPlain(sent)) {
-            return sent;
+    static String decodePathSegment(String name, String raw) {
+        if (isUnescapedAscii(raw)) {
+            return raw;
         }
-        ByteBuffer bytes = ByteBuffer.allocate(sent.length());
+        ByteBuffer bytes = ByteBuffer.allocate(raw.length());
         int next = 0;
-        while (next < sent.length()) {
-            boolean isEscape = sent.charAt(next) == '%';
-            bytes.put((byte) (isEscape ? escaped(name, sent, next + 1) : sent.charAt(next)));
+        while (next < raw.length()) {
+            boolean isEscape = raw.charAt(next) == '%';
+            bytes.put((byte) (isEscape ? parseEscapedByte(name, raw, next + 1) : raw.charAt(next)));
             next += isEscape ? 3 : 1;
         }
-        return utf8(bytes.flip())
+        return decodeUtf8(bytes.flip())
                 .orElseThrow(() -> new BadRequestException("the " + name
                         + " is not UTF-8; percent-encode its UTF-8 bytes, for example ä as %C3%A4 and not as %E4"));
     }
 
-    private static boolean isPlain(String sent) {
-        for (int i = 0; i < sent.length(); i++) {
-            if (sent.charAt(i) == '%' || sent.charAt(i) > 0x7f) {
+    private static boolean isUnescapedAscii(String raw) {
+        for (int i = 0; i < raw.length(); i++) {
+            if (raw.charAt(i) == '%' || raw.charAt(i) > 0x7f) {
                 return false;
             }
         }
         return true;
     }
 
-    private static int escaped(String name, String sent, int from) {
-        if (from + 2 > sent.length()
-                || !HexFormat.isHexDigit(sent.charAt(from))
-                || !HexFormat.isHexDigit(sent.charAt(from + 1))) {
+    private static int parseEscapedByte(String name, String raw, int from) {
+        if (from + 2 > raw.length()
+                || !HexFormat.isHexDigit(raw.charAt(from))
+                || !HexFormat.isHexDigit(raw.charAt(from + 1))) {
             throw new BadRequestException("the " + name
                     + " has a percent sign without two hexadecimal digits after it; write a percent sign as %25");
         }
-        return HexFormat.fromHexDigits(sent, from, from + 2);
+        return HexFormat.fromHexDigits(raw, from, from + 2);
     }
 
     /**
@@ -68,11 +68,11 @@ final class Decoding {
      *
      * @param example a valid body, for the error message
      */
-    static JsonObject object(Buffer body, String example) {
+    static JsonObject parseJsonObject(Buffer body, String example) {
         if (body.length() == 0) {
             return new JsonObject();
         }
-        String text = text(body).replace("\uFEFF", "").strip();
+        String text = decodeBody(body).replace("\uFEFF", "").strip();
         try {
             return text.isEmpty() || text.equals("null")
                     ? new JsonObject()
@@ -80,8 +80,8 @@ final class Decoding {
         } catch (DecodeException | ClassCastException e) {
             // Quote the body in the error. A shell may have stripped its quotes, and the user has no other way to see
             // that.
-            String shown = text.codePointCount(0, text.length()) > SHOWN
-                    ? text.substring(0, text.offsetByCodePoints(0, SHOWN)) + "…"
+            String shown = text.codePointCount(0, text.length()) > MAX_QUOTED_BODY_CHARS
+                    ? text.substring(0, text.offsetByCodePoints(0, MAX_QUOTED_BODY_CHARS)) + "…"
                     : text;
             throw new BadRequestException(
                     "the body is not a JSON object, but " + shown + "; send for example " + example, e);
@@ -92,16 +92,16 @@ final class Decoding {
      * Decodes a body as UTF-8, or as UTF-16 if it begins with a UTF-16 byte order mark. Windows saves files that way,
      * and the JSON parser accepts them too.
      */
-    private static String text(Buffer body) {
+    private static String decodeBody(Buffer body) {
         int mark = body.length() < 2 ? 0 : body.getUnsignedShort(0);
         if (mark == 0xFEFF || mark == 0xFFFE) {
             return body.toString(StandardCharsets.UTF_16);
         }
-        return utf8(ByteBuffer.wrap(body.getBytes()))
+        return decodeUtf8(ByteBuffer.wrap(body.getBytes()))
                 .orElseThrow(() -> new BadRequestException("the body is not UTF-8; encode the JSON as UTF-8"));
     }
 
-    private static Optional<String> utf8(ByteBuffer bytes) {
+    private static Optional<String> decodeUtf8(ByteBuffer bytes) {
         try {
             return Optional.of(StandardCharsets.UTF_8.newDecoder().decode(bytes).toString());
         } catch (CharacterCodingException _) {

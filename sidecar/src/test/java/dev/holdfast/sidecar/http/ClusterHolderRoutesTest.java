@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 /** {@code /here} on locks of one cluster. {@code TwoClustersTest} has the shared ones. */
 @Timeout(90)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class HereRoutesTest {
+class ClusterHolderRoutesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
@@ -73,7 +73,7 @@ class HereRoutesTest {
     @Test
     void callsShareAnInspectionOnlyWhileItIsUnderWay() throws Exception {
         List<CompletableFuture<Inspection>> begun = new CopyOnWriteArrayList<>();
-        Inspections inspections = new Inspections(() -> {
+        InspectionCoalescer inspectionCoalescer = new InspectionCoalescer(() -> {
             begun.add(new CompletableFuture<>());
             return begun.getLast();
         });
@@ -84,7 +84,7 @@ class HereRoutesTest {
                         new Connections(pods.vertx, new Connections.Limits(10, 10, 1 << 20)),
                         _ -> Optional.empty())
                 .get("/", call -> {
-                    inspections.await(call, _ -> call.answer(200, new JsonObject()));
+                    inspectionCoalescer.whenInspected(call, _ -> call.respond(200, new JsonObject()));
                     calls.incrementAndGet();
                 })
                 .listen("127.0.0.1", port)

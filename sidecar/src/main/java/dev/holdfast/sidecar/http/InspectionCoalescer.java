@@ -1,0 +1,55 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.redlock.Redlock.Inspection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Coalesces concurrent reads of one lock's holder from Redis. All calls share the inspection that is in flight, so a
+ * flood of HTTP requests does not become a flood of Redis commands. Thread-safe.
+ */
+final class InspectionCoalescer {
+
+    private final Supplier<CompletableFuture<Inspection>> startInspection;
+    private final Map<Call, Consumer<Inspection>> waitingCalls = new HashMap<>();
+    private boolean isInFlight;
+
+    InspectionCoalescer(Supplier<CompletableFuture<Inspection>> startInspection) {
+        this.startInspection = startInspection;
+    }
+
+    /**
+     * Joins or starts an inspection, and passes its result to the action on the call's event loop, unless the call has
+     * completed by then. Call it on that event loop.
+     */
+    void whenInspected(Call call, Consumer<Inspection> action) {
+        boolean isFirst = addWaiter(call, action);
+        call.onCompletion(() -> removeWaiter(call));
+        if (isFirst) {
+            var _ = startInspection.get()
+                    .thenAccept(found ->
+                            drainWaiters().forEach((each, callback) -> each.runOnEventLoop(() -> each.runHandler(_ -> callback.accept(found)))));
+        }
+    }
+
+    private synchronized boolean addWaiter(Call call, Consumer<Inspection> action) {
+        waitingCalls.put(call, action);
+        boolean isFirst = !isInFlight;
+        isInFlight = true;
+        return isFirst;
+    }
+
+    private synchronized void removeWaiter(Call call) {
+        waitingCalls.remove(call);
+    }
+
+    private synchronized Map<Call, Consumer<Inspection>> drainWaiters() {
+        Map<Call, Consumer<Inspection>> all = Map.copyOf(waitingCalls);
+        waitingCalls.clear();
+        isInFlight = false;
+        return all;
+    }
+}

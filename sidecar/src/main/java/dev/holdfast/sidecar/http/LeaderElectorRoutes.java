@@ -1,0 +1,105 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.contract.Sharing;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.sidecar.http.EventStream.State;
+import io.vertx.core.json.JsonObject;
+import java.time.Clock;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Emulates the HTTP API of the leader-elector sidecars. It reports which pod holds this pod's first Leader lock, and
+ * when these routes first reported that holder.
+ */
+final class LeaderElectorRoutes {
+
+    private final Optional<LeaderLock> firstLeaderLock;
+    private final Clock clock = Clock.systemUTC();
+    private String lastHolderName = "";
+    private Instant lastHolderChange = clock.instant();
+
+    /**
+     * Creates the routes.
+     *
+     * @param firstLeaderLock this pod's first Leader lock; empty if it has none
+     */
+    LeaderElectorRoutes(Optional<LeaderLock> firstLeaderLock) {
+        this.firstLeaderLock = firstLeaderLock;
+    }
+
+    void registerRoutes(Routes routes) {
+        routes.get("/", withFirstLock((call, lock) -> call.respond(200, holderJson(lock, true))))
+                .get("/sse", withFirstLock(this::streamEvents));
+    }
+
+    private Consumer<Call> withFirstLock(BiConsumer<Call, LeaderLock> action) {
+        return call -> {
+            RequestParams.parseQuery(call);
+            firstLeaderLock.ifPresent(lock -> {
+                lock.events().onApplicationRequest();
+                lock.workers().recordAnonymousRequest(call);
+            });
+            firstLeaderLock.ifPresentOrElse(
+                    lock -> action.accept(call, lock),
+                    () -> call.reject(Problem.notFound("this pod has no lock of mode Leader; see /v1/locks")));
+        };
+    }
+
+    private void streamEvents(Call call, LeaderLock lock) {
+        if (call.tryStartWaiting()) {
+            EventStream stream = new EventStream(call, new HolderNameEventSource(lock));
+            lock.events().listen(call, stream::sendIfChanged);
+            stream.start();
+        }
+    }
+
+    private JsonObject holderJson(LeaderLock lock, boolean grantsValidity) {
+        Election election = lock.election();
+        JsonObject holder = LockState.render(election, grantsValidity ? lock.grantValidity() : election.leadership())
+                .getJsonObject("holder");
+        String current = holder == null ? "" : holderName(holder, election);
+        if (!current.equals(lastHolderName)) {
+            lastHolderName = current;
+            lastHolderChange = clock.instant();
+        }
+        return new JsonObject()
+                .put("name", lastHolderName)
+                .put("last_update", lastHolderChange.truncatedTo(ChronoUnit.SECONDS).toString());
+    }
+
+    /**
+     * Returns the holder's pod name, qualified with its cluster if that is a different one. Applications compare the
+     * result with their own pod name, so a pod of the same name in another cluster must not match.
+     */
+    private static String holderName(JsonObject holder, Election election) {
+        String pod = holder.getString("pod");
+        String cluster = holder.getString("cluster");
+        return Optional.ofNullable(cluster).equals(election.cluster()) ? pod : Sharing.holder(pod, cluster);
+    }
+
+    /** Produces unnamed server-sent events: one initially, and one whenever the holder changes. */
+    private final class HolderNameEventSource implements EventStream.Source {
+        private final LeaderLock lock;
+
+        HolderNameEventSource(LeaderLock lock) {
+            this.lock = lock;
+        }
+
+        @Override
+        public State state(boolean grantsValidity) {
+            return new State(holderJson(lock, grantsValidity), false);
+        }
+
+        @Override
+        public Optional<String> eventName(@Nullable State before, State current) {
+            boolean isSame = before != null
+                    && before.json().getString("name").equals(current.json().getString("name"));
+            return isSame ? Optional.empty() : Optional.of("");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package dev.holdfast.sidecar.http;
+
+import dev.holdfast.sidecar.http.EventStream.State;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Produces the server-sent events of one stream for a Shards lock. Only a slow client can miss the loss of a shard
+ * before another pod gets it, because the shard's election waits until the event has been written.
+ */
+final class ShardEventSource implements EventStream.Source {
+
+    private final ShardState lock;
+
+    /** The shards that are at risk, and for which an {@code at-risk} event has already been sent. */
+    private final Set<Integer> shardsReportedAtRisk = new HashSet<>();
+
+    private @Nullable JsonObject lastSentJson;
+
+    ShardEventSource(ShardState lock) {
+        this.lock = lock;
+    }
+
+    /**
+     * Returns the lock's current state. If nothing else has changed, its field {@code shard} names one shard that has
+     * newly become at risk, so that each such shard gets an event of its own.
+     */
+    @Override
+    public State state(boolean willBeSent) {
+        JsonObject json = willBeSent ? lock.renderAndGrantValidity() : lock.renderWithoutValidity();
+        List<Integer> atRisk = Stream.concat(shardEntries(json, "shards"), shardEntries(json, "leaving"))
+                .map(shard -> shard.getInteger("shard"))
+                .filter(lock.events()::isAtRisk)
+                .toList();
+        shardsReportedAtRisk.retainAll(atRisk);
+        if (lastSentJson != null && eventNameForChange(lastSentJson, json).isEmpty()) {
+            atRisk.stream()
+                    .filter(shard -> !shardsReportedAtRisk.contains(shard))
+                    .findFirst()
+                    .ifPresent(shard -> json.put("shard", shard));
+        }
+        if (willBeSent) {
+            lastSentJson = json;
+            if (json.containsKey("shard")) {
+                shardsReportedAtRisk.add(json.getInteger("shard"));
+            }
+        }
+        return new State(json, !atRisk.isEmpty());
+    }
+
+    @Override
+    public Optional<String> eventName(@Nullable State before, State current) {
+        if (before == null) {
+            return Optional.of("state");
+        }
+        if (current.json().containsKey("shard")) {
+            return Optional.of("at-risk");
+        }
+        boolean isSafeAgain = before.isAtRisk() && !current.isAtRisk();
+        return eventNameForChange(before.json(), current.json()).or(() -> isSafeAgain ? Optional.of("state") : Optional.empty());
+    }
+
+    @Override
+    public boolean mayEmitSeveralEvents() {
+        return true;
+    }
+
+    private static Optional<String> eventNameForChange(JsonObject before, JsonObject current) {
+        if (!hasSameTerms("shards", before, current) || !hasSameTerms("leaving", before, current)) {
+            return Optional.of("shards");
+        }
+        String state = current.getString("state");
+        return state.equals(before.getString("state")) && current.getInteger("of").equals(before.getInteger("of"))
+                ? Optional.empty()
+                : Optional.of(state.equals("NoQuorum") ? "no-quorum" : "state");
+    }
+
+    private static boolean hasSameTerms(String fieldName, JsonObject before, JsonObject current) {
+        return shardTokenPairs(before, fieldName).equals(shardTokenPairs(current, fieldName));
+    }
+
+    private static List<List<Long>> shardTokenPairs(JsonObject json, String fieldName) {
+        return shardEntries(json, fieldName)
+                .map(shard -> List.of(shard.getLong("shard"), shard.getLong("fencingToken")))
+                .toList();
+    }
+
+    private static Stream<JsonObject> shardEntries(JsonObject json, String fieldName) {
+        JsonArray shards = json.getJsonArray(fieldName);
+        return IntStream.range(0, shards.size()).mapToObj(shards::getJsonObject);
+    }
+}
