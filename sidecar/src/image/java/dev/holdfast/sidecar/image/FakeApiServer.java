@@ -21,8 +21,8 @@ import javax.net.ssl.SSLContext;
  */
 final class FakeApiServer implements AutoCloseable {
 
-    private static final String PASSWORD = "changeit";
-    private static final String RESPONSE =
+    private static final String KEY_STORE_PASSWORD = "changeit";
+    private static final String RESPONSE_BODY =
             "{\"kind\":\"PartialObjectMetadata\",\"apiVersion\":\"meta.k8s.io/v1\",\"metadata\":{}}";
 
     private final HttpsServer server;
@@ -32,7 +32,7 @@ final class FakeApiServer implements AutoCloseable {
      * directory.
      */
     FakeApiServer(Path directory) throws IOException, InterruptedException, GeneralSecurityException {
-        KeyStore keys = selfSigned(Files.createDirectories(directory));
+        KeyStore keys = createSelfSignedKeyStore(Files.createDirectories(directory));
         String certificate = Base64.getMimeEncoder()
                 .encodeToString(keys.getCertificate("api").getEncoded());
         Files.write(
@@ -41,7 +41,7 @@ final class FakeApiServer implements AutoCloseable {
         Files.writeString(directory.resolve("token"), "token");
 
         KeyManagerFactory managers = KeyManagerFactory.getInstance("PKIX");
-        managers.init(keys, PASSWORD.toCharArray());
+        managers.init(keys, KEY_STORE_PASSWORD.toCharArray());
         SSLContext tls = SSLContext.getInstance("TLS");
         tls.init(managers.getKeyManagers(), null, null);
         server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -49,22 +49,22 @@ final class FakeApiServer implements AutoCloseable {
         server.createContext("/", call -> {
             call.getRequestBody().readAllBytes();
             call.getResponseHeaders().add("Content-Type", "application/json");
-            call.sendResponseHeaders(200, RESPONSE.length());
-            call.getResponseBody().write(RESPONSE.getBytes(StandardCharsets.US_ASCII));
+            call.sendResponseHeaders(200, RESPONSE_BODY.length());
+            call.getResponseBody().write(RESPONSE_BODY.getBytes(StandardCharsets.US_ASCII));
             call.close();
         });
         server.start();
     }
 
-    private static KeyStore selfSigned(Path directory)
+    private static KeyStore createSelfSignedKeyStore(Path directory)
             throws IOException, InterruptedException, GeneralSecurityException {
         String options = "-genkeypair -alias api -keyalg RSA -dname CN=api -ext SAN=ip:127.0.0.1 -keystore keys.p12"
-                + " -storepass " + PASSWORD;
+                + " -storepass " + KEY_STORE_PASSWORD;
         ProcessBuilder keytool =
                 new ProcessBuilder(System.getProperty("java.home") + "/bin/keytool").directory(directory.toFile());
         keytool.command().addAll(List.of(options.split(" ", -1)));
         ChildProcess.start(keytool, directory.resolve("keytool.log")).awaitSuccess();
-        return KeyStore.getInstance(directory.resolve("keys.p12").toFile(), PASSWORD.toCharArray());
+        return KeyStore.getInstance(directory.resolve("keys.p12").toFile(), KEY_STORE_PASSWORD.toCharArray());
     }
 
     int port() {

@@ -24,17 +24,17 @@ final class ImageParts {
         Path parts = Path.of(arguments[0]).toAbsolutePath();
         Path options = Path.of(arguments[1]);
         if (!System.getProperty("os.name").equals("Linux")) {
-            makeInDocker(options.resolveSibling("Dockerfile"), parts);
+            buildInDocker(options.resolveSibling("Dockerfile"), parts);
             return;
         }
         Path jar = parts.resolve("sidecar.jar");
-        Path java = link(arguments[2], parts.resolve("java"));
+        Path java = createRuntime(arguments[2], parts.resolve("java"));
 
         StagedImage image = new StagedImage(parts.resolve("root"));
-        image.stage(jar);
-        Path archive = image.root().resolve(StagedImage.ARCHIVE);
+        image.stageJar(jar);
+        Path archive = image.root().resolve(StagedImage.AOT_CACHE_PATH);
         try (TrainingRun training = new TrainingRun(parts.resolve("training"))) {
-            List<String> staged = image.arguments(options, image.root().toString());
+            List<String> staged = image.jvmArguments(options, image.root().toString());
             training.run(java, staged, "-XX:AOTCacheOutput=" + archive);
             // Verify the cache: with AOTMode=on, the JVM fails to start if it cannot use it. The container does
             // not set this mode.
@@ -42,19 +42,19 @@ final class ImageParts {
         }
 
         StagedImage layer = new StagedImage(parts.resolve("layer"));
-        layer.stage(jar);
+        layer.stageJar(jar);
         layer.stageProfiles(options.resolveSibling("profiles"));
-        Files.copy(archive, layer.root().resolve(StagedImage.ARCHIVE));
-        List<String> inContainer = new ArrayList<>(image.arguments(options, ""));
-        inContainer.addFirst("-XX:AOTCache=/" + StagedImage.ARCHIVE);
-        Files.write(layer.root().resolve(StagedImage.ARGUMENTS), inContainer);
+        Files.copy(archive, layer.root().resolve(StagedImage.AOT_CACHE_PATH));
+        List<String> inContainer = new ArrayList<>(image.jvmArguments(options, ""));
+        inContainer.addFirst("-XX:AOTCache=/" + StagedImage.AOT_CACHE_PATH);
+        Files.write(layer.root().resolve(StagedImage.JVM_ARGS_PATH), inContainer);
     }
 
     /**
      * Runs this build step in Docker, for hosts other than Linux. The output includes the Java runtime that builds it,
      * which must be a Linux one.
      */
-    private static void makeInDocker(Path dockerfile, Path parts) throws IOException, InterruptedException {
+    private static void buildInDocker(Path dockerfile, Path parts) throws IOException, InterruptedException {
         String architecture = System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64";
         String advice = "on " + System.getProperty("os.name") + ", the sidecar's image needs Docker with Buildx; ";
         ProcessBuilder build = new ProcessBuilder(
@@ -77,7 +77,7 @@ final class ImageParts {
     }
 
     /** Creates a Java runtime with these modules using jlink, and returns the path of its {@code java} launcher. */
-    private static Path link(String modules, Path runtime) throws IOException {
+    private static Path createRuntime(String modules, Path runtime) throws IOException {
         String[] options = {
             "--add-modules=" + modules,
             // The option --strip-debug would need binutils.

@@ -18,17 +18,17 @@ import java.util.stream.Stream;
 record StagedImage(Path root) {
 
     /** The modification time that Jib sets on every file of an image. */
-    private static final FileTime JIBS_TIME = FileTime.fromMillis(1000);
+    private static final FileTime JIB_MODIFICATION_TIME = FileTime.fromMillis(1000);
 
-    private static final String JAR = "app/sidecar.jar";
-    static final String ARGUMENTS = "app/java.args";
-    static final String ARCHIVE = "app/sidecar.aot";
+    private static final String JAR_PATH = "app/sidecar.jar";
+    static final String JVM_ARGS_PATH = "app/java.args";
+    static final String AOT_CACHE_PATH = "app/sidecar.aot";
 
-    void stage(Path jar) throws IOException {
-        Path staged = root.resolve(JAR);
+    void stageJar(Path jar) throws IOException {
+        Path staged = root.resolve(JAR_PATH);
         Files.createDirectories(staged.getParent());
         Files.copy(jar, staged, StandardCopyOption.REPLACE_EXISTING);
-        Files.setLastModifiedTime(staged, JIBS_TIME);
+        Files.setLastModifiedTime(staged, JIB_MODIFICATION_TIME);
     }
 
     void stageProfiles(Path profiles) throws IOException {
@@ -48,7 +48,7 @@ record StagedImage(Path root) {
      * Returns the JVM options from the file, followed by the classpath. {@code prefix} is prepended to the jar's path:
      * it is empty inside the container, and the staging directory outside of it.
      */
-    List<String> arguments(Path options, String prefix) throws IOException {
+    List<String> jvmArguments(Path options, String prefix) throws IOException {
         List<String> arguments = new ArrayList<>();
         for (String line : Files.readAllLines(options)) {
             if (!line.isBlank() && !line.startsWith("#")) {
@@ -56,7 +56,7 @@ record StagedImage(Path root) {
             }
         }
         arguments.add("-cp");
-        arguments.add(prefix + "/" + JAR);
+        arguments.add(prefix + "/" + JAR_PATH);
         return arguments;
     }
 }

@@ -20,16 +20,16 @@ import redis.embedded.core.ExecutableProvider;
 /** Starts the local Redis nodes for the AOT training run. */
 final class TrainingNodes {
 
-    private static final int NODES = 3;
+    private static final int NODE_COUNT = 3;
 
     private TrainingNodes() {}
 
     /** Starts the Redis nodes, and returns once they can vote. They run until the build step exits. */
     static NodeSet start(Path directory, Duration maxLease)
             throws IOException, InterruptedException, UnusableNodeException {
-        String server = server(directory).toString();
+        String server = findRedisExecutable(directory).toString();
         List<Endpoint> nodes = new ArrayList<>();
-        for (int slot = 0; slot < NODES; slot++) {
+        for (int slot = 0; slot < NODE_COUNT; slot++) {
             int port = ChildProcess.freePortPair();
             ProcessBuilder command = new ProcessBuilder(
                             server, "--port", Integer.toString(port), "--bind", "127.0.0.1", "--save", "")
@@ -48,7 +48,7 @@ final class TrainingNodes {
      * Finds a Redis or Valkey executable. An installed one is preferred, because the bundled one does not run on every
      * system.
      */
-    private static Path server(Path directory) throws IOException {
+    private static Path findRedisExecutable(Path directory) throws IOException {
         List<String> folders = List.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1));
         Optional<Path> installed = Stream.of("redis-server", "valkey-server")
                 .flatMap(name -> folders.stream().map(folder -> Path.of(folder, name)))

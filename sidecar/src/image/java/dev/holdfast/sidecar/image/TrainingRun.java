@@ -21,16 +21,16 @@ import java.util.Map;
 /** Exercises a sidecar as a pod would, so that the JVM records which classes belong in the AOT cache. */
 final class TrainingRun implements AutoCloseable {
 
-    private static final Duration LEASE = Duration.ofSeconds(2);
+    private static final Duration SHORT_LEASE_DURATION = Duration.ofSeconds(2);
 
     /** The duration of the leases that must survive the sidecar restart at the start of a training run. */
-    private static final Duration LONG_LEASE = Duration.ofSeconds(60);
+    private static final Duration LONG_LEASE_DURATION = Duration.ofSeconds(60);
 
-    private static final String RESUMED_KEY = "/v1/locks/orders/keys/c/acquire";
-    private static final String RESUMED_REQUEST = "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
+    private static final String RESUMED_KEY_ACQUIRE_PATH = "/v1/locks/orders/keys/c/acquire";
+    private static final String RESUMED_KEY_REQUEST_BODY = "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
 
     private final Path directory;
-    private final NodeSet set;
+    private final NodeSet nodeSet;
     private final FakeApiServer apiServer;
     // Uses HTTP/1.1, like the callers in a pod. An upgrade to HTTP/2 would load classes that are never used.
     private final HttpClient client =
@@ -38,17 +38,17 @@ final class TrainingRun implements AutoCloseable {
 
     TrainingRun(Path directory) throws Exception {
         this.directory = Files.createDirectories(directory);
-        set = TrainingNodes.start(directory, LONG_LEASE);
+        nodeSet = TrainingNodes.start(directory, LONG_LEASE_DURATION);
         Path locks = Files.createDirectories(directory.resolve("locks"));
-        Files.writeString(locks.resolve("payments.json"), lock("payments", "Leader", LEASE));
-        Files.writeString(locks.resolve("shifts.json"), lock("shifts", "Leader", LONG_LEASE));
-        Files.writeString(locks.resolve("orders.json"), lock("orders", "Mutex", LEASE));
+        Files.writeString(locks.resolve("payments.json"), lockFileJson("payments", "Leader", SHORT_LEASE_DURATION));
+        Files.writeString(locks.resolve("shifts.json"), lockFileJson("shifts", "Leader", LONG_LEASE_DURATION));
+        Files.writeString(locks.resolve("orders.json"), lockFileJson("orders", "Mutex", SHORT_LEASE_DURATION));
         apiServer = new FakeApiServer(directory.resolve("kubernetes"));
     }
 
-    private String lock(String name, String mode, Duration lease) {
+    private String lockFileJson(String name, String mode, Duration lease) {
         JsonArray nodes = new JsonArray();
-        set.nodes().forEach(node -> nodes.add(node.toString()));
+        nodeSet.nodes().forEach(node -> nodes.add(node.toString()));
         return new JsonObject()
                 .put("lock", name)
                 .put("mode", mode)
@@ -56,9 +56,9 @@ final class TrainingRun implements AutoCloseable {
                 .put(
                         "nodeSet",
                         new JsonObject()
-                                .put("name", set.name())
-                                .put("uid", set.uid())
-                                .put("maxLeaseDuration", LONG_LEASE.toSeconds() + "s")
+                                .put("name", nodeSet.name())
+                                .put("uid", nodeSet.uid())
+                                .put("maxLeaseDuration", LONG_LEASE_DURATION.toSeconds() + "s")
                                 .put("nodes", nodes))
                 .encode();
     }
@@ -67,25 +67,25 @@ final class TrainingRun implements AutoCloseable {
      * Starts a sidecar that resumes the leases of a killed one, exercises it, and shuts it down.
      *
      * @param arguments the JVM arguments of both sidecars
-     * @param archive the additional AOT cache options of the second sidecar
+     * @param aotOptions the additional AOT cache options of the second sidecar
      */
-    void run(Path java, List<String> arguments, String... archive) throws Exception {
+    void run(Path java, List<String> arguments, String... aotOptions) throws Exception {
         Path state = Files.createTempDirectory(directory, "state");
         int port = ChildProcess.freePortPair();
-        leaveLeases(start(java, arguments, port, state), port);
+        acquireLeasesAndKill(startSidecar(java, arguments, port, state), port);
 
-        List<String> all = new ArrayList<>(List.of(archive));
+        List<String> all = new ArrayList<>(List.of(aotOptions));
         all.addAll(arguments);
-        ChildProcess sidecar = start(java, all, port, state);
+        ChildProcess sidecar = startSidecar(java, all, port, state);
         sidecar.awaitLogged("leases resumed");
-        useResumed(port);
-        use(port);
+        releaseResumedLeases(port);
+        exerciseApi(port);
         sidecar.process().destroy();
         sidecar.awaitSuccess();
     }
 
     /** Starts a sidecar process, and returns once it responds to requests. */
-    private ChildProcess start(Path java, List<String> arguments, int port, Path state) throws Exception {
+    private ChildProcess startSidecar(Path java, List<String> arguments, int port, Path state) throws Exception {
         List<String> command = new ArrayList<>(List.of(java.toString()));
         command.addAll(arguments);
         command.add(SidecarMain.class.getName());
@@ -111,11 +111,11 @@ final class TrainingRun implements AutoCloseable {
                         Integer.toString(apiServer.port())));
         builder.environment().put("HOLDFAST_SHARED_MEMORY", state.toString());
         ChildProcess sidecar = ChildProcess.start(builder, directory.resolve("sidecar.log"));
-        sidecar.await("a response", () -> serves(port));
+        sidecar.await("a response", () -> isServing(port));
         return sidecar;
     }
 
-    private boolean serves(int port) throws InterruptedException {
+    private boolean isServing(int port) throws InterruptedException {
         try {
             return get(port, "/v1/locks").contains("payments");
         } catch (IOException _) {
@@ -124,15 +124,15 @@ final class TrainingRun implements AutoCloseable {
     }
 
     /** Acquires a lock and a key, and then kills the sidecar, so that the next one has leases to resume. */
-    private void leaveLeases(ChildProcess sidecar, int port) throws Exception {
+    private void acquireLeasesAndKill(ChildProcess sidecar, int port) throws Exception {
         get(port, "/v1/locks/shifts?until=held&timeout=20s");
-        post(port, RESUMED_KEY, RESUMED_REQUEST);
+        post(port, RESUMED_KEY_ACQUIRE_PATH, RESUMED_KEY_REQUEST_BODY);
         sidecar.process().destroyForcibly().waitFor();
     }
 
     /** Releases the resumed leases, because the shutdown would otherwise wait for their granted validity to expire. */
-    private void useResumed(int port) throws Exception {
-        release(port, new JsonObject(post(port, RESUMED_KEY, RESUMED_REQUEST)).getString("leaseId"));
+    private void releaseResumedLeases(int port) throws Exception {
+        release(port, new JsonObject(post(port, RESUMED_KEY_ACQUIRE_PATH, RESUMED_KEY_REQUEST_BODY)).getString("leaseId"));
         long token = new JsonObject(get(port, "/v1/locks/shifts")).getLong("fencingToken");
         post(port, "/v1/locks/shifts/resign", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
     }
@@ -146,10 +146,10 @@ final class TrainingRun implements AutoCloseable {
     }
 
     /** Exercises all code paths that a pod needs soon after it starts. */
-    private void use(int port) throws Exception {
+    private void exerciseApi(int port) throws Exception {
         get(port, "/v1/locks/payments?until=held&timeout=20s");
-        try (InputStream _ = stream(port, "/v1/locks/payments/events");
-                InputStream _ = stream(port, "/v1/locks/orders/keys/a/hold")) {
+        try (InputStream _ = openEventStream(port, "/v1/locks/payments/events");
+                InputStream _ = openEventStream(port, "/v1/locks/orders/keys/a/hold")) {
             for (String path : List.of("/v1/locks/payments/held", "/", "/v1/locks/none", "/openapi.yaml")) {
                 get(port, path);
             }
@@ -164,35 +164,35 @@ final class TrainingRun implements AutoCloseable {
             get(port, "/v1/locks/payments?until=held&timeout=20s");
         }
         // Waits for one or two renewals.
-        Thread.sleep(LEASE);
-        work(port);
+        Thread.sleep(SHORT_LEASE_DURATION);
+        exerciseWorkerProtocol(port);
     }
 
     /** Leads and resigns as a worker, the way the client libraries do. */
-    private void work(int port) throws IOException, InterruptedException {
+    private void exerciseWorkerProtocol(int port) throws IOException, InterruptedException {
         String path = "/v1/locks/payments";
         get(port, path + "?until=held&timeout=20s");
-        try (InputStream events = client.send(asWorker(port, path + "/events").build(), BodyHandlers.ofInputStream())
+        try (InputStream events = client.send(workerRequest(port, path + "/events").build(), BodyHandlers.ofInputStream())
                 .body()) {
             events.skipNBytes(1);
-            String token = String.valueOf(new JsonObject(send(asWorker(port, path))).getLong("fencingToken"));
-            send(asWorker(port, path).header("Holdfast-Tokens", token));
+            String token = String.valueOf(new JsonObject(send(workerRequest(port, path))).getLong("fencingToken"));
+            send(workerRequest(port, path).header("Holdfast-Tokens", token));
             pollInBatch(port, token);
-            send(asWorker(port, path + "/resign")
+            send(workerRequest(port, path + "/resign")
                     .POST(BodyPublishers.ofString("{\"fencingToken\":" + token + ",\"standDown\":\"1ms\"}")));
             get(port, path + "?until=held&timeout=20s");
         }
     }
 
     private void pollInBatch(int port, String token) throws IOException, InterruptedException {
-        try (InputStream _ = stream(port, "/v1/processes/training/events")) {
+        try (InputStream _ = openEventStream(port, "/v1/processes/training/events")) {
             post(port, "/v1/processes/training/polls", """
                     {"polls":[{"lock":"payments","worker":"training","fencingToken":%s},
                       {"lock":"payments","worker":"standby"},{"lock":"payments","worker":"standby","ended":true}]}""".formatted(token));
         }
     }
 
-    private static HttpRequest.Builder asWorker(int port, String path) {
+    private static HttpRequest.Builder workerRequest(int port, String path) {
         return HttpRequest.newBuilder(uri(port, path)).header("Holdfast-Worker", "training");
     }
 
@@ -201,7 +201,7 @@ final class TrainingRun implements AutoCloseable {
     }
 
     /** Opens an event stream, and returns once the first byte of an event has arrived. */
-    private InputStream stream(int port, String path) throws IOException, InterruptedException {
+    private InputStream openEventStream(int port, String path) throws IOException, InterruptedException {
         InputStream events = client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofInputStream())
                 .body();
         events.skipNBytes(1);
