@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.sidecar.kubernetes.Restarts;
+import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -19,14 +19,14 @@ final class OrphanedKeys {
 
     private final Leases leases;
     private final Clock wallClock;
-    private volatile Restarts restarts = Restarts.NONE;
+    private volatile ContainerRestarts restarts = ContainerRestarts.NONE;
 
     OrphanedKeys(Leases leases, Clock wallClock) {
         this.leases = leases;
         this.wallClock = wallClock;
     }
 
-    void onRestarts(Restarts updated) {
+    void onRestarts(ContainerRestarts updated) {
         restarts = updated;
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(RECLAIM_GRACE_PERIOD))) {
             keysUnusedSinceRestart().filter(key -> updated.haveAllRestartedSince(lastUsedAt(key))).forEach(KeyLease::abandon);

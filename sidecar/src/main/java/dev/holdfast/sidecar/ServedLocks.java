@@ -88,7 +88,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
                     Roster roster = Objects.requireNonNull(engines.get(uid)).unreachableMarksRoster();
-                    new UnreachableWatch(roster, pod::reportAgain, environment, locks).start();
+                    new UnreachableWatch(roster, pod::resendAll, environment, locks).start();
                 });
     }
 

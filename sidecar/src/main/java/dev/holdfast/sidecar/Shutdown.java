@@ -6,7 +6,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -93,10 +93,10 @@ record Shutdown(
      * one request, so the wait is extended unless a request has failed or leases are not saved.
      */
     private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasRequestedRestart, Tick sigtermAt) {
-        long failures = pod.failures();
+        long failures = pod.failedRequestCount();
         CompletableFuture<Boolean> response = podTermination.isOnlySidecarReplaced(hasRequestedRestart);
         return awaitApiServerResult(response.copy(), sigtermAt)
-                || (pod.failures() == failures
+                || (pod.failedRequestCount() == failures
                         && savedState.isSaved()
                         && response.completeOnTimeout(false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                                 .join());
@@ -232,7 +232,7 @@ record Shutdown(
         environment.after(
                 delay.toNanos(),
                 () -> pod.read().thenAccept(view -> {
-                    if (view.containers() == Containers.FINISHED) {
+                    if (view.containers() == ContainersPhase.FINISHED) {
                         Thread.ofVirtual().name("release").start(this::releaseAll);
                     } else {
                         releaseWhenPodFinishes(pod, delay.multipliedBy(2));

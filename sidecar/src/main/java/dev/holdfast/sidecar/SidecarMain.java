@@ -130,10 +130,10 @@ public final class SidecarMain {
         this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
         this.locks = new ServedLocks(config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
         podConditions.ifPresent(maintained -> {
-            metrics.addPodConditionFailures(maintained::failures);
+            metrics.addPodConditionFailures(maintained::failedRequestCount);
             maintained.watchApplication(() -> !leases.held().isEmpty(), this::onApplicationRunningChanged);
         });
-        OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.None::new);
+        OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
         OrphanedKeys orphans = new OrphanedKeys(leases, Clock.systemUTC());
         pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
         metrics.addOrphanedKeys(
@@ -255,7 +255,7 @@ public final class SidecarMain {
         Election election = new Election(engineFor(lock.nodeSet()), lock.lock());
         Priority priority = new Priority(
                 election, startPolicy, environment, () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
-        podConditions.ifPresent(maintained -> maintained.keep(election, priority::flags));
+        podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::flags));
         metrics.add(election);
         election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
         return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onSignOfLife());
@@ -263,7 +263,7 @@ public final class SidecarMain {
 
     private ServedShards createShardsLock(LockConfig lock) {
         Shards shards = new Shards(engineFor(lock.nodeSet()), lock.lock(), lock.shardCount(), config.kubernetesNode(), environment);
-        podConditions.ifPresent(maintained -> maintained.keep(shards));
+        podConditions.ifPresent(maintained -> maintained.maintainCondition(shards));
         metrics.add(shards);
         ShardEventLogger.attachTo(shards);
         shards.setHandOverTimeout(lock.handOverTimeout());
@@ -378,7 +378,7 @@ public final class SidecarMain {
 
     private void onCpuStarvationChanged(boolean isStarved) {
         locks.ofType(ServedLeader.class).forEach(lock -> lock.priority().setCpuStarved(isStarved));
-        podConditions.ifPresent(maintained -> maintained.reportCpu(isStarved));
+        podConditions.ifPresent(maintained -> maintained.setCpuStarved(isStarved));
     }
 
     /** Hands over the auto-renewed keys while no application container is running. */

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.kubernetes.Restarts;
+import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.Leases;
@@ -45,12 +45,12 @@ class OrphanedKeysTest {
                     .get();
             time.advance(ofSeconds(60));
             OrphanedKeys orphans = new OrphanedKeys(leases, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
-            var run = new Restarts.Run(
+            var run = new ContainerRestarts.PreviousRun(
                     Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));
 
-            orphans.onRestarts(new Restarts(
+            orphans.onRestarts(new ContainerRestarts(
                     hasSecondContainer
-                            ? List.of(run, new Restarts.Run(Optional.empty(), Optional.empty()))
+                            ? List.of(run, new ContainerRestarts.PreviousRun(Optional.empty(), Optional.empty()))
                             : List.of(run)));
 
             await().during(ofMillis(200)).until(() -> leases.held().isEmpty() != isKept);

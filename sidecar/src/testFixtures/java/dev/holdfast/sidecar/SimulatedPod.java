@@ -11,7 +11,7 @@ import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
 import dev.holdfast.redlock.election.VirtualElection;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
@@ -66,7 +66,7 @@ final class SimulatedPod implements WorkerHost {
         this.workers = new Workers(start.workerKind(), this, WorkerReport.History.NONE);
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
         priority.setPodPriority(Standing.STARTING);
-        process.after(Containers.PROOF.toNanos(), () -> priority.setPodPriority(Standing.WORKS));
+        process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPodPriority(Standing.WORKS));
         election.observe(_ -> updateWithin(0));
         election.start();
     }

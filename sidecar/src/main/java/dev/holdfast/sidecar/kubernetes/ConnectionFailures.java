@@ -13,16 +13,16 @@ final class ConnectionFailures {
 
     private ConnectionFailures() {}
 
-    static Optional<ConnectionFailure> of(List<FailureCause> causes) {
+    static Optional<ConnectionFailure> mostCommon(List<FailureCause> causes) {
         return ConnectionFailure.mostCommon(
-                causes.stream().flatMap(cause -> reported(cause).stream()).toList());
+                causes.stream().flatMap(cause -> toReportedFailure(cause).stream()).toList());
     }
 
     /**
      * Maps the engine's failure cause to the one that is reported to the operator. The two enums are separate because
      * the engine is a standalone library, which does not depend on the contract module.
      */
-    private static Optional<ConnectionFailure> reported(FailureCause cause) {
+    private static Optional<ConnectionFailure> toReportedFailure(FailureCause cause) {
         return switch (cause) {
             case NO_DNS_RESPONSE -> Optional.of(ConnectionFailure.NO_DNS_RESPONSE);
             case NO_SUCH_NAME -> Optional.of(ConnectionFailure.NO_SUCH_NAME);

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.HashMap;
@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 final class DeniedAnnotations {
 
     /** How long a denied annotation is omitted before it is sent again, in case the policy has changed. */
-    static final Duration LEFT_OUT = Duration.ofMinutes(10);
+    static final Duration DENIAL_TTL = Duration.ofMinutes(10);
 
-    private static final int FORBIDDEN = 403;
+    private static final int HTTP_FORBIDDEN = 403;
 
     private final Environment environment;
 
@@ -28,7 +28,7 @@ final class DeniedAnnotations {
      * The denied values by annotation name. A different value is still sent, which tests whether the policy has
      * changed.
      */
-    private final Map<String, @Nullable Object> denied = new HashMap<>();
+    private final Map<String, @Nullable Object> deniedValues = new HashMap<>();
 
     private Tick deniedAt;
 
@@ -38,13 +38,13 @@ final class DeniedAnnotations {
     }
 
     /** Returns the given annotations without those that were recently denied. */
-    JsonObject allowed(JsonObject annotations) {
-        if (environment.now().leastSince(deniedAt) >= LEFT_OUT.toNanos()) {
-            denied.clear();
+    JsonObject withoutDenied(JsonObject annotations) {
+        if (environment.now().leastSince(deniedAt) >= DENIAL_TTL.toNanos()) {
+            deniedValues.clear();
         }
         JsonObject allowed = new JsonObject();
         annotations.forEach(each -> {
-            if (!denied.containsKey(each.getKey()) || !Objects.equals(denied.get(each.getKey()), each.getValue())) {
+            if (!deniedValues.containsKey(each.getKey()) || !Objects.equals(deniedValues.get(each.getKey()), each.getValue())) {
                 allowed.put(each.getKey(), each.getValue());
             }
         });
@@ -56,12 +56,12 @@ final class DeniedAnnotations {
      * policy may still allow the conditions alone. Missing RBAC permissions also cause status 403, but do not count,
      * because they block the conditions too.
      */
-    boolean learn(Answer.Failed answer, JsonObject sent) {
+    boolean recordIfDenied(PatchResult.Failed failure, JsonObject sent) {
         boolean isDenied = !sent.isEmpty()
-                && answer.status() == FORBIDDEN
-                && answer.reason().contains("denied request");
+                && failure.status() == HTTP_FORBIDDEN
+                && failure.reason().contains("denied request");
         if (isDenied) {
-            sent.forEach(each -> denied.put(each.getKey(), each.getValue()));
+            sent.forEach(each -> deniedValues.put(each.getKey(), each.getValue()));
             deniedAt = environment.now();
         }
         return isDenied;

@@ -15,7 +15,7 @@ final class JsonFields {
     private JsonFields() {}
 
     /** Returns the nested object at this path, or an empty object if it is absent. */
-    static JsonObject at(JsonObject root, String... path) {
+    static JsonObject objectAt(JsonObject root, String... path) {
         JsonObject found = root;
         for (String name : path) {
             found = found.getJsonObject(name, new JsonObject());
@@ -23,22 +23,22 @@ final class JsonFields {
         return found;
     }
 
-    static boolean has(JsonObject root, String parent, String name) {
-        return at(root, parent).containsKey(name);
+    static boolean hasField(JsonObject root, String parent, String name) {
+        return objectAt(root, parent).containsKey(name);
     }
 
-    static List<JsonObject> list(JsonObject root, String parent, String name) {
-        return at(root, parent).getJsonArray(name, new JsonArray()).stream()
+    static List<JsonObject> objectList(JsonObject root, String parent, String name) {
+        return objectAt(root, parent).getJsonArray(name, new JsonArray()).stream()
                 .map(JsonObject.class::cast)
                 .toList();
     }
 
-    static Optional<Instant> time(JsonObject parent, String name) {
+    static Optional<Instant> timestamp(JsonObject parent, String name) {
         return parse(Optional.ofNullable(parent.getString(name)), DateTimeFormatter.ISO_OFFSET_DATE_TIME);
     }
 
     /** Parses an HTTP {@code Date} header. Returns empty if it is absent or invalid. */
-    static Optional<Instant> date(Optional<String> header) {
+    static Optional<Instant> parseDateHeader(Optional<String> header) {
         return parse(header, DateTimeFormatter.RFC_1123_DATE_TIME);
     }
 

@@ -22,17 +22,17 @@ public interface OwnPod {
 
     /**
      * Sets the annotation {@code holdfast.dev/may-start}, which allows or blocks the creation of the application's
-     * containers. A later {@link PodView#creation} shows the result.
+     * containers. A later {@link PodView#creationGate} shows the result.
      */
-    void allowStart(boolean isAllowed);
+    void setStartAllowed(boolean isAllowed);
 
     /** The no-op implementation for a sidecar that runs outside a pod or cannot read it. Its reads never complete. */
-    final class None implements OwnPod {
+    final class Unavailable implements OwnPod {
         @Override
         public void observe(Consumer<PodView> observer) {}
 
         @Override
-        public void allowStart(boolean isAllowed) {}
+        public void setStartAllowed(boolean isAllowed) {}
 
         @Override
         public CompletableFuture<PodView> read() {

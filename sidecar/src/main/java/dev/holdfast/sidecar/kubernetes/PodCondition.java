@@ -49,22 +49,22 @@ record PodCondition(
         Leadership leadership = election.leadership();
         return leadership instanceof Leadership.Leading leading && election.mayLead()
                 ? held(lock, new HoldReport(leading.fencingToken(), leading.slot()), flags)
-                : of(lock, whyNotHeld(election, leadership), flags);
+                : of(lock, notHeldReport(election, leadership), flags);
     }
 
-    private static CandidateReport whyNotHeld(Election election, Leadership leadership) {
+    private static CandidateReport notHeldReport(Election election, Leadership leadership) {
         return switch (leadership) {
             // Report "not held" already, so that the pod leaves the lock's Service endpoints immediately. The election
             // releases the lock when the last granted validity has expired.
-            case Leadership.Leading _ -> whyNot(election).handingOver();
+            case Leadership.Leading _ -> unmetConditionReport(election).handingOver();
             // Suspension takes precedence over other causes, because the operator must be able to see when the pause
             // has ended in this pod.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
             when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
-            case Leadership.Following(var holder) -> whyNot(election).watching(holder.map(Holder::pod));
-            case Leadership.NoQuorum _ -> noQuorum(election);
+            case Leadership.Following(var holder) -> unmetConditionReport(election).watching(holder.map(Holder::pod));
+            case Leadership.NoQuorum _ -> noQuorumReport(election);
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
         };
@@ -74,9 +74,9 @@ record PodCondition(
      * Builds the condition for a Shards lock. A shard that is being handed over counts as owned until its release,
      * because no other pod can have it before then.
      *
-     * @param nextShards the new shard count that this pod is ready for; 0 if there is none
+     * @param nextShardCount the new shard count that this pod is ready for; 0 if there is none
      */
-    static PodCondition of(Shards shards, Set<Flag> flags, int nextShards) {
+    static PodCondition of(Shards shards, Set<Flag> flags, int nextShardCount) {
         String lock = shards.lock();
         List<Election> elections = shards.elections();
         List<OwnedShard> owned = new ArrayList<>();
@@ -87,11 +87,11 @@ record PodCondition(
         }
         ShardReport report = new ShardReport(elections.size(), List.copyOf(owned));
         if (!owned.isEmpty()) {
-            return held(lock, report, flags, nextShards);
+            return held(lock, report, flags, nextShardCount);
         }
-        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : whyNoShard(shards, elections);
+        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : noShardReport(shards, elections);
         String message =
-                ConditionMessage.of(without, flags).readyFor(nextShards).text();
+                ConditionMessage.of(without, flags).readyFor(nextShardCount).text();
         return new PodCondition(lock, false, without.reason(), message, 0, 0, report);
     }
 
@@ -99,12 +99,12 @@ record PodCondition(
      * Explains why this pod owns no shard. All shards use the same Redis nodes, so the state of the first one applies
      * to all.
      */
-    private static CandidateReport whyNoShard(Shards shards, List<Election> elections) {
+    private static CandidateReport noShardReport(Shards shards, List<Election> elections) {
         return switch (elections.getFirst().leadership()) {
-            case Leadership.NoQuorum _ -> noQuorum(elections.getFirst());
+            case Leadership.NoQuorum _ -> noQuorumReport(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
-            case Leadership.Following _, Leadership.Leading _ -> withoutShard(shards, elections.size());
+            case Leadership.Following _, Leadership.Leading _ -> participationReport(shards, elections.size());
         };
     }
 
@@ -113,20 +113,20 @@ record PodCondition(
                 lock, false, report.reason(), ConditionMessage.of(report, flags).text(), 0, 0);
     }
 
-    private static CandidateReport withoutShard(Shards shards, int of) {
+    private static CandidateReport participationReport(Shards shards, int shardCount) {
         if (shards.obstacle().equals(Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM))) {
             return CandidateReport.askingTooSeldom(shards.pollTimeout());
         }
         return switch (shards.participation()) {
             case Participation.Absent _ -> CandidateReport.notAsking(shards.lock());
-            case Participation.Joining _, Participation.Enlisted _ -> CandidateReport.withoutShard(of);
-            case Participation.OtherCount(String pod, int other) -> CandidateReport.otherShardCount(pod, other, of);
+            case Participation.Joining _, Participation.Enlisted _ -> CandidateReport.withoutShard(shardCount);
+            case Participation.OtherCount(String pod, int other) -> CandidateReport.otherShardCount(pod, other, shardCount);
         };
     }
 
-    static PodCondition held(String lock, ShardReport shards, Set<Flag> flags, int nextShards) {
+    static PodCondition held(String lock, ShardReport shards, Set<Flag> flags, int nextShardCount) {
         String message =
-                ConditionMessage.of(lock, shards, flags).readyFor(nextShards).text();
+                ConditionMessage.of(lock, shards, flags).readyFor(nextShardCount).text();
         return new PodCondition(lock, true, ConditionReasons.HELD, message, 0, 0, shards);
     }
 
@@ -139,19 +139,19 @@ record PodCondition(
         return of(lock, CandidateReport.stopping(), Set.of());
     }
 
-    private static CandidateReport whyNot(Election election) {
+    private static CandidateReport unmetConditionReport(Election election) {
         return election.unmet().contains(Election.Condition.IN_ORDER)
                 ? CandidateReport.lacksEarlierLock()
                 : CandidateReport.unhealthy();
     }
 
-    private static CandidateReport noQuorum(Election election) {
+    private static CandidateReport noQuorumReport(Election election) {
         long voting = election.nodes().stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();
         CandidateReport report =
                 CandidateReport.noQuorum(voting, election.nodes().size(), election.quorum());
-        return ConnectionFailures.of(election.failureCauses())
+        return ConnectionFailures.mostCommon(election.failureCauses())
                 .map(seen -> seen.addTo(report))
                 .orElse(report);
     }
@@ -160,25 +160,25 @@ record PodCondition(
      * Returns the condition that replaces this one when the sidecar stops. It refers to the same annotation, so that
      * the patch removes it.
      */
-    PodCondition atStop() {
-        return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
+    PodCondition forShutdown() {
+        return shards == null ? stopping(lock) : stopping(lock).withEmptyShardReport(shards.of());
     }
 
-    private PodCondition withNoneOf(int of) {
-        return new PodCondition(lock, false, reason, message, 0, 0, new ShardReport(of, List.of()));
+    private PodCondition withEmptyShardReport(int shardCount) {
+        return new PodCondition(lock, false, reason, message, 0, 0, new ShardReport(shardCount, List.of()));
     }
 
     /**
      * Returns the name of the annotation that this pod has while it holds the lock. The operator reads the fencing
      * token and the slot from it.
      */
-    String annotation() {
+    String annotationName() {
         return shards == null ? PodContract.fencingTokenAnnotation(lock) : PodContract.shardsAnnotation(lock);
     }
 
     /** Returns the value of this lock's annotation; null if this pod does not hold the lock. */
     @Nullable
-    String annotated() {
+    String annotationValue() {
         if (!held) {
             return null;
         }
@@ -190,7 +190,7 @@ record PodCondition(
      *
      * @param since when {@code held} last changed
      */
-    JsonObject json(Instant since) {
+    JsonObject toJson(Instant since) {
         return new JsonObject()
                 .put("type", PodContract.conditionType(lock))
                 .put("status", held ? "True" : "False")

@@ -8,7 +8,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps one condition of this pod up to date for each of its Leader and Shards locks. Thread-safe, and never blocks.
  *
- * <p>{@link #next} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
+ * <p>{@link #sendOrSchedule} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
  * again. At most one request is in flight, and it carries the state at the time of sending. Each response contains the
  * pod, so it also shows whether the application is running.
  */
@@ -46,134 +46,134 @@ public final class PodConditions implements OwnPod {
      * The delay before all conditions are sent again after a request that got no response. The API server may have
      * applied that request after a later one.
      */
-    static final Duration RECHECK = Duration.ofSeconds(5);
+    static final Duration RESEND_AFTER_TIMEOUT_DELAY = Duration.ofSeconds(5);
 
     /**
      * The minimum delay of a patch that changes only a message; jitter makes it up to twice as long. After a hand-over,
      * every standby has a new message, and their patches would delay that of the new holder.
      */
-    static final Duration MESSAGE_DELAY = Duration.ofSeconds(1);
+    static final Duration MESSAGE_DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
     /**
      * How long a change of shards is delayed, to batch it with further ones. Shards move in bursts, and no Service
      * depends on them.
      */
-    static final Duration SHARDS_DELAY = Duration.ofMillis(500);
+    static final Duration SHARDS_DEBOUNCE_DELAY = Duration.ofMillis(500);
 
     /**
      * The interval at which all conditions are sent again while this pod holds a lock or key. Another API client may
      * have changed them, or the application may have exited.
      */
-    static final Duration REPEAT = Duration.ofSeconds(30);
+    static final Duration RESYNC_INTERVAL = Duration.ofSeconds(30);
 
     /**
      * How long the containers must be seen down before the application counts as down, unless one is in
      * {@code CrashLoopBackOff}. A restarting container is briefly down too, so this requires two responses that are one
      * resync apart.
      */
-    private static final Duration DOWN_FOR_LONG = REPEAT.minusSeconds(5);
+    private static final Duration MIN_APPLICATION_DOWN_TIME = RESYNC_INTERVAL.minusSeconds(5);
 
     /**
      * How soon the pod is read again after the application has gone down. By then, the kubelet's first restart backoff
      * has passed.
      */
-    static final Duration SHORTEST_DELAY = Duration.ofSeconds(12);
+    static final Duration RESTART_CHECK_DELAY = Duration.ofSeconds(12);
 
     /** The minimum interval between two patches of a CPU-starved sidecar, whose locks may flap constantly. */
-    static final Duration STARVED_PAUSE = Duration.ofSeconds(2);
+    static final Duration MIN_PATCH_INTERVAL_WHILE_STARVED = Duration.ofSeconds(2);
 
-    private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
-    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(15);
+    private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
+    private static final Duration MAX_BACKOFF = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
     /**
      * The state that is assumed during an API server outage: the application counts as running, because otherwise no
      * pod might lead.
      */
-    private static final Application UNKNOWN = new Application(false, false, false);
+    private static final ApplicationState ASSUMED_RUNNING = new ApplicationState(false, false, false);
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
-    private final BiFunction<JsonArray, JsonObject, CompletableFuture<Answer>> api;
+    private final BiFunction<JsonArray, JsonObject, CompletableFuture<PatchResult>> patchPodStatus;
     private final Environment environment;
     private final Clock wallClock;
-    private final Tick created;
-    private final Map<String, Supplier<PodCondition>> sources = new TreeMap<>();
-    private final Map<String, PodCondition> wanted = new TreeMap<>();
-    private final Map<String, Instant> since = new HashMap<>();
-    private final Map<String, Integer> nextShards = new HashMap<>();
+    private final Tick createdAt;
+    private final Map<String, Supplier<PodCondition>> conditionSuppliers = new TreeMap<>();
+    private final Map<String, PodCondition> desiredConditions = new TreeMap<>();
+    private final Map<String, Instant> lastTransitionTimes = new HashMap<>();
+    private final Map<String, Integer> nextShardCounts = new HashMap<>();
 
     /** The conditions that the API server is known to have stored, by lock name. */
-    private final Map<String, PodCondition> patched = new HashMap<>();
+    private final Map<String, PodCondition> appliedConditions = new HashMap<>();
 
-    private final DeniedAnnotations denied;
-    private final Set<Integer> loggedFailures = new HashSet<>();
+    private final DeniedAnnotations deniedAnnotations;
+    private final Set<Integer> loggedFailureStatuses = new HashSet<>();
     private final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
     private final PodReaders readers = new PodReaders();
     private BooleanSupplier holdsKeys = () -> false;
-    private Consumer<Boolean> onRunning = _ -> {};
+    private Consumer<Boolean> applicationRunningListener = _ -> {};
     private boolean isStarted;
     private boolean isStopping;
-    private @Nullable Sent sent;
+    private @Nullable InFlightPatch inFlightPatch;
     private Environment.Timer timer = () -> {};
-    private Duration pause = FIRST_PAUSE;
-    private long failures;
-    private boolean isDown;
-    private boolean lacksCpu;
+    private Duration backoff = INITIAL_BACKOFF;
+    private long failedRequestCount;
+    private boolean isApplicationDown;
+    private boolean isCpuStarved;
 
     /** Whether a request is due even if no condition has changed. */
     private boolean mustSend;
 
-    private boolean needsRecheck;
+    private boolean needsResend;
 
     /**
      * The value for {@code holdfast.dev/may-start} that the API server has not applied yet; null if none is pending.
      */
-    private @Nullable String mayStart;
+    private @Nullable String pendingMayStartValue;
 
     // The following times are in nanoseconds since this object was created.
 
-    private long retryAt;
-    private long messagesAt = NEVER;
-    private long repeatAt;
-    private long downSince = NEVER;
-    private long seenAt;
-    private long answeredAt;
+    private long retryAtNanos;
+    private long debouncedPatchAtNanos = NEVER;
+    private long nextResyncAtNanos;
+    private long applicationDownSinceNanos = NEVER;
+    private long applicationCheckedAtNanos;
+    private long lastResponseAtNanos;
 
     /**
      * Creates an instance that sends nothing until {@link #start}.
      *
-     * @param api patches conditions and annotations, like {@link PodStatus#patch}
+     * @param patchPodStatus patches conditions and annotations, like {@link PodStatusClient#patch}
      */
     PodConditions(
-            BiFunction<JsonArray, JsonObject, CompletableFuture<Answer>> api,
+            BiFunction<JsonArray, JsonObject, CompletableFuture<PatchResult>> patchPodStatus,
             Environment environment,
             Clock wallClock) {
-        this.api = api;
+        this.patchPodStatus = patchPodStatus;
         this.environment = environment;
         this.wallClock = wallClock;
-        this.created = environment.now();
-        this.denied = new DeniedAnnotations(environment);
+        this.createdAt = environment.now();
+        this.deniedAnnotations = new DeniedAnnotations(environment);
     }
 
     /** Creates an instance that patches the pod that this sidecar runs in. */
     public static PodConditions of(Cluster.Pod pod, Vertx vertx, Environment environment, Clock wallClock) {
-        return new PodConditions(new PodStatus(pod, vertx)::patch, environment, wallClock);
+        return new PodConditions(new PodStatusClient(pod, vertx)::patch, environment, wallClock);
     }
 
     /**
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      *
-     * @param ofPriority supplies the flags that describe this pod's priority. It must not acquire any monitor. Call
+     * @param priorityFlags supplies the flags that describe this pod's priority. It must not acquire any monitor. Call
      *     {@link #onChange} when its result changes
      */
-    public void keep(Election election, Supplier<Set<Flag>> ofPriority) {
-        keep(election.lock(), () -> PodCondition.of(election, flagsOf(election, ofPriority.get())));
+    public void maintainCondition(Election election, Supplier<Set<Flag>> priorityFlags) {
+        maintainCondition(election.lock(), () -> PodCondition.of(election, flagsOf(election, priorityFlags.get())));
         election.observe(_ -> onChange(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
-    public void keep(Shards shards) {
-        keep(shards.lock(), () -> PodCondition.of(shards, flagsOf(shards), nextShards.getOrDefault(shards.lock(), 0)));
+    public void maintainCondition(Shards shards) {
+        maintainCondition(shards.lock(), () -> PodCondition.of(shards, flagsOf(shards), nextShardCounts.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -182,12 +182,12 @@ public final class PodConditions implements OwnPod {
         }));
     }
 
-    private Set<Flag> flagsOf(Election election, Set<Flag> ofPriority) {
+    private Set<Flag> flagsOf(Election election, Set<Flag> priorityFlags) {
         Set<Flag> flags = flagsOfSidecar();
         if (election.isSupervised()) {
             flags.add(Flag.SUPERVISED);
         }
-        flags.addAll(ofPriority);
+        flags.addAll(priorityFlags);
         if (election.isInLongBackoff()) {
             flags.remove(Flag.ASKING); // Otherwise the operator would report that a worker waits in vain.
         }
@@ -203,28 +203,28 @@ public final class PodConditions implements OwnPod {
     }
 
     private Set<Flag> flagsOfSidecar() {
-        return lacksCpu ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
+        return isCpuStarved ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
     }
 
     /**
      * Reports to the operator that this pod is ready for a new shard count. A count of 0 withdraws the confirmation.
      */
     public synchronized void confirmResize(String lock, int shards) {
-        nextShards.put(lock, shards);
-        next();
+        nextShardCounts.put(lock, shards);
+        sendOrSchedule();
     }
 
     /**
      * Sets whether the sidecar is starved of CPU. While it is, the conditions show that to users, and patches are sent
      * less often.
      */
-    public synchronized void reportCpu(boolean isStarved) {
-        lacksCpu = isStarved;
-        next();
+    public synchronized void setCpuStarved(boolean isStarved) {
+        isCpuStarved = isStarved;
+        sendOrSchedule();
     }
 
-    synchronized void keep(String lock, Supplier<PodCondition> source) {
-        sources.put(lock, source);
+    synchronized void maintainCondition(String lock, Supplier<PodCondition> source) {
+        conditionSuppliers.put(lock, source);
     }
 
     /**
@@ -232,12 +232,12 @@ public final class PodConditions implements OwnPod {
      * Call it before {@link #start}.
      *
      * @param holdsKeys whether this pod holds keys for the application
-     * @param onRunning called on any thread after each change, and repeatedly while the application is down. Initially,
+     * @param applicationRunningListener called on any thread after each change, and repeatedly while the application is down. Initially,
      *     the application counts as running
      */
-    public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> onRunning) {
+    public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> applicationRunningListener) {
         this.holdsKeys = holdsKeys;
-        this.onRunning = onRunning;
+        this.applicationRunningListener = applicationRunningListener;
     }
 
     @Override
@@ -247,28 +247,28 @@ public final class PodConditions implements OwnPod {
 
     @Override
     public synchronized CompletableFuture<PodView> read() {
-        CompletableFuture<PodView> view = readers.add();
+        CompletableFuture<PodView> view = readers.addPendingRead();
         mustSend = true;
-        retryAt = 0;
-        next();
+        retryAtNanos = 0;
+        sendOrSchedule();
         return view;
     }
 
     /**
      * Sends all conditions again, because the API server may have lost them, and returns the pod like {@link #read}.
      */
-    public synchronized CompletableFuture<PodView> reportAgain() {
-        patched.clear();
+    public synchronized CompletableFuture<PodView> resendAll() {
+        appliedConditions.clear();
         return read();
     }
 
     @Override
-    public synchronized void allowStart(boolean isAllowed) {
+    public synchronized void setStartAllowed(boolean isAllowed) {
         String value = isAllowed ? "true" : "";
-        if (!value.equals(mayStart)) {
-            mayStart = value;
+        if (!value.equals(pendingMayStartValue)) {
+            pendingMayStartValue = value;
             mustSend = true;
-            next();
+            sendOrSchedule();
         }
     }
 
@@ -278,8 +278,8 @@ public final class PodConditions implements OwnPod {
      */
     public synchronized void start() {
         isStarted = true;
-        repeatAt = now() + REPEAT.toNanos();
-        next();
+        nextResyncAtNanos = elapsedNanos() + RESYNC_INTERVAL.toNanos();
+        sendOrSchedule();
     }
 
     /**
@@ -294,22 +294,22 @@ public final class PodConditions implements OwnPod {
             // Force a request, because only a pod status that is read after SIGTERM shows whether the application has
             // exited.
             mustSend = true;
-            retryAt = 0;
+            retryAtNanos = 0;
             if (!isStarted) {
                 stopped.complete(false);
             }
-            next();
+            sendOrSchedule();
         }
         return stopped;
     }
 
     /** Returns the total number of failed requests. */
-    public synchronized long failures() {
-        return failures;
+    public synchronized long failedRequestCount() {
+        return failedRequestCount;
     }
 
-    private long now() {
-        return environment.now().mostSince(created);
+    private long elapsedNanos() {
+        return environment.now().mostSince(createdAt);
     }
 
     /**
@@ -317,91 +317,91 @@ public final class PodConditions implements OwnPod {
      * every lock, so reading all of them each time would have quadratic cost.
      */
     public synchronized void onChange(String lock) {
-        next(Set.of(lock));
+        sendOrSchedule(Set.of(lock));
     }
 
     /** Reads the state of all locks, and sends a patch if one is due. Otherwise it sets a timer for the next one. */
-    synchronized void next() {
-        next(sources.keySet());
+    synchronized void sendOrSchedule() {
+        sendOrSchedule(conditionSuppliers.keySet());
     }
 
-    private void next(Set<String> changed) {
+    private void sendOrSchedule(Set<String> changed) {
         timer.cancel();
-        if (!isStarted || readers.isGone() || (stopped.isDone() && !mustSend)) {
+        if (!isStarted || readers.isPodGone() || (stopped.isDone() && !mustSend)) {
             return;
         }
-        changed.forEach(this::readLock);
-        if (sent != null) {
+        changed.forEach(this::refreshDesiredCondition);
+        if (inFlightPatch != null) {
             // Abandon the request in flight if it reports a lock that has since been lost, because its response may
             // never come. A CPU-starved sidecar waits instead, because a new TLS connection is expensive.
-            if (!lacksCpu && sent.conditions.stream().anyMatch(this::isHeldNoMore)) {
-                sent.answer.complete(new Answer.Abandoned());
+            if (!isCpuStarved && inFlightPatch.conditions.stream().anyMatch(this::isNoLongerHeld)) {
+                inFlightPatch.result.complete(new PatchResult.Abandoned());
             }
             return;
         }
-        long now = now();
-        if (now >= repeatAt) {
-            repeat(now);
+        long now = elapsedNanos();
+        if (now >= nextResyncAtNanos) {
+            resync(now);
         }
-        long due = Math.min(due(now), repeatAt);
-        if (lacksCpu && !mustSend) {
-            due = Math.max(due, answeredAt + STARVED_PAUSE.toNanos());
+        long due = Math.min(nextPatchAtNanos(now), nextResyncAtNanos);
+        if (isCpuStarved && !mustSend) {
+            due = Math.max(due, lastResponseAtNanos + MIN_PATCH_INTERVAL_WHILE_STARVED.toNanos());
         }
         if (due <= now) {
             send();
         } else {
-            timer = environment.after(due - now, this::next);
+            timer = environment.after(due - now, this::sendOrSchedule);
         }
     }
 
-    private void readLock(String lock) {
-        Supplier<PodCondition> source = Objects.requireNonNull(sources.get(lock));
-        PodCondition now = isStopping ? source.get().atStop() : source.get();
-        PodCondition before = wanted.put(lock, now);
-        if (before == null || before.held() != now.held()) {
-            since.put(lock, wallClock.instant());
-            retryAt = 0; // A change of the holder skips the backoff.
+    private void refreshDesiredCondition(String lock) {
+        Supplier<PodCondition> source = Objects.requireNonNull(conditionSuppliers.get(lock));
+        PodCondition current = isStopping ? source.get().forShutdown() : source.get();
+        PodCondition before = desiredConditions.put(lock, current);
+        if (before == null || before.held() != current.held()) {
+            lastTransitionTimes.put(lock, wallClock.instant());
+            retryAtNanos = 0; // A change of the holder skips the backoff.
         }
     }
 
-    private boolean isHeldNoMore(PodCondition condition) {
-        PodCondition now = wanted.get(condition.lock());
-        return condition.held() && now != null && !now.held();
+    private boolean isNoLongerHeld(PodCondition condition) {
+        PodCondition current = desiredConditions.get(condition.lock());
+        return condition.held() && current != null && !current.held();
     }
 
-    private void repeat(long now) {
-        repeatAt = now + REPEAT.toNanos();
-        boolean isAnythingHeld = wanted.values().stream().anyMatch(PodCondition::held) || holdsKeys.getAsBoolean();
-        if (needsRecheck || isAnythingHeld || downSince != NEVER) {
-            needsRecheck = false;
+    private void resync(long now) {
+        nextResyncAtNanos = now + RESYNC_INTERVAL.toNanos();
+        boolean isAnythingHeld = desiredConditions.values().stream().anyMatch(PodCondition::held) || holdsKeys.getAsBoolean();
+        if (needsResend || isAnythingHeld || applicationDownSinceNanos != NEVER) {
+            needsResend = false;
             mustSend = true;
-            patched.clear();
+            appliedConditions.clear();
         }
     }
 
-    private long due(long now) {
-        List<PodCondition> changes = changes();
-        if (mustSend || changes.stream().anyMatch(this::isAboutTheHolder)) {
-            return retryAt;
+    private long nextPatchAtNanos(long now) {
+        List<PodCondition> changes = changedConditions();
+        if (mustSend || changes.stream().anyMatch(this::isUrgentChange)) {
+            return retryAtNanos;
         }
         if (changes.isEmpty()) {
-            messagesAt = NEVER;
+            debouncedPatchAtNanos = NEVER;
         } else if (changes.stream().anyMatch(condition -> condition.shards() != null)) {
-            messagesAt = Math.min(messagesAt, now + SHARDS_DELAY.toNanos());
-        } else if (messagesAt == NEVER) {
-            messagesAt = now + randomly(MESSAGE_DELAY.multipliedBy(2));
+            debouncedPatchAtNanos = Math.min(debouncedPatchAtNanos, now + SHARDS_DEBOUNCE_DELAY.toNanos());
+        } else if (debouncedPatchAtNanos == NEVER) {
+            debouncedPatchAtNanos = now + jitteredNanos(MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
         }
-        return Math.max(messagesAt, retryAt);
+        return Math.max(debouncedPatchAtNanos, retryAtNanos);
     }
 
-    private List<PodCondition> changes() {
-        List<PodCondition> changes = new ArrayList<>(wanted.values());
-        changes.removeIf(condition -> condition.equals(patched.get(condition.lock())));
+    private List<PodCondition> changedConditions() {
+        List<PodCondition> changes = new ArrayList<>(desiredConditions.values());
+        changes.removeIf(condition -> condition.equals(appliedConditions.get(condition.lock())));
         return changes;
     }
 
-    private boolean isAboutTheHolder(PodCondition condition) {
-        PodCondition known = patched.get(condition.lock());
+    private boolean isUrgentChange(PodCondition condition) {
+        PodCondition known = appliedConditions.get(condition.lock());
         return known == null || (condition.shards() == null && (known.held() || condition.held()));
     }
 
@@ -409,125 +409,125 @@ public final class PodConditions implements OwnPod {
      * Adds jitter: returns a random time in nanoseconds between half of the given duration and all of it. Many pods
      * lose the API server, or observe a new holder, at the same moment.
      */
-    private long randomly(Duration longest) {
-        return (long) (longest.toNanos() * (0.5 + environment.random().nextDouble() / 2));
+    private long jitteredNanos(Duration max) {
+        return (long) (max.toNanos() * (0.5 + environment.random().nextDouble() / 2));
     }
 
     private void send() {
-        sources.keySet().forEach(this::readLock);
-        List<PodCondition> changes = changes();
+        conditionSuppliers.keySet().forEach(this::refreshDesiredCondition);
+        List<PodCondition> changes = changedConditions();
         JsonArray json = new JsonArray();
         JsonObject annotations = new JsonObject();
         for (PodCondition condition : changes) {
-            json.add(condition.json(since.getOrDefault(condition.lock(), Instant.EPOCH)));
-            annotations.put(condition.annotation(), condition.annotated());
+            json.add(condition.toJson(lastTransitionTimes.getOrDefault(condition.lock(), Instant.EPOCH)));
+            annotations.put(condition.annotationName(), condition.annotationValue());
         }
-        if (mayStart != null) {
-            annotations.put(PodContract.MAY_START_ANNOTATION, mayStart);
+        if (pendingMayStartValue != null) {
+            annotations.put(PodContract.MAY_START_ANNOTATION, pendingMayStartValue);
         }
         mustSend = false;
-        messagesAt = NEVER;
-        readers.onSent();
-        JsonObject allowed = denied.allowed(annotations);
-        Sent now = new Sent(changes, allowed, isStopping, api.apply(json, allowed));
-        sent = now;
-        now.answer.thenAccept(answer -> onAnswer(now, answer));
+        debouncedPatchAtNanos = NEVER;
+        readers.onRequestSent();
+        JsonObject allowed = deniedAnnotations.withoutDenied(annotations);
+        InFlightPatch request = new InFlightPatch(changes, allowed, isStopping, patchPodStatus.apply(json, allowed));
+        inFlightPatch = request;
+        request.result.thenAccept(result -> onPatchResult(request, result));
     }
 
-    private synchronized void onAnswer(Sent request, Answer answer) {
-        sent = null;
-        answeredAt = now();
-        request.conditions.forEach(condition -> patched.remove(condition.lock()));
-        switch (answer) {
-            case Answer.Patched(var application, var pod) -> {
-                if (Objects.equals(mayStart, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
-                    mayStart = null;
+    private synchronized void onPatchResult(InFlightPatch request, PatchResult result) {
+        inFlightPatch = null;
+        lastResponseAtNanos = elapsedNanos();
+        request.conditions.forEach(condition -> appliedConditions.remove(condition.lock()));
+        switch (result) {
+            case PatchResult.Patched(var applicationState, var pod) -> {
+                if (Objects.equals(pendingMayStartValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                    pendingMayStartValue = null;
                 }
-                readers.onAnswer(pod);
-                request.conditions.forEach(condition -> patched.put(condition.lock(), condition));
-                pause = FIRST_PAUSE;
-                if (!loggedFailures.isEmpty()) {
-                    loggedFailures.clear();
+                readers.onResponse(pod);
+                request.conditions.forEach(condition -> appliedConditions.put(condition.lock(), condition));
+                backoff = INITIAL_BACKOFF;
+                if (!loggedFailureStatuses.isEmpty()) {
+                    loggedFailureStatuses.clear();
                     log.atInfo().log("pod condition is patched again");
                 }
-                watch(application);
-                if (request.isLast) {
-                    stopped.complete(application.hasEnded());
+                updateApplicationState(applicationState);
+                if (request.isFinalPatch) {
+                    stopped.complete(applicationState.hasEnded());
                 }
             }
-            case Answer.Failed failed
-            when denied.learn(failed, request.annotations) -> {
+            case PatchResult.Failed failed
+            when deniedAnnotations.recordIfDenied(failed, request.annotations) -> {
                 log.atInfo()
                         .addKeyValue("reason", failed.reason())
                         .log("a policy, maybe of an older version, denies annotations; sending only the pod condition");
                 mustSend = true;
             }
-            case Answer.Failed(int status, String reason, boolean mayHaveChanged) -> {
-                failures++;
-                if (loggedFailures.add(status)) {
+            case PatchResult.Failed(int status, String reason, boolean mayHaveChanged) -> {
+                failedRequestCount++;
+                if (loggedFailureStatuses.add(status)) {
                     log.atWarn()
-                            .addKeyValue("status", status == Answer.NONE ? "none" : status)
+                            .addKeyValue("status", status == PatchResult.NO_HTTP_STATUS ? "none" : status)
                             .addKeyValue("reason", reason)
                             .log("pod condition cannot be patched; trying again");
                 }
                 mustSend = true;
-                retryAt = now() + randomly(pause);
-                Duration twice = pause.multipliedBy(2);
-                pause = twice.compareTo(LONGEST_PAUSE) < 0 ? twice : LONGEST_PAUSE;
+                retryAtNanos = elapsedNanos() + jitteredNanos(backoff);
+                Duration twice = backoff.multipliedBy(2);
+                backoff = twice.compareTo(MAX_BACKOFF) < 0 ? twice : MAX_BACKOFF;
                 if (mayHaveChanged) {
-                    recheckLater();
+                    scheduleResend();
                 }
-                if (now() - seenAt >= REPEAT.multipliedBy(2).toNanos()) { // One failed request is no outage.
-                    watch(UNKNOWN);
+                if (elapsedNanos() - applicationCheckedAtNanos >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) { // One failed request is no outage.
+                    updateApplicationState(ASSUMED_RUNNING);
                 }
             }
-            case Answer.Abandoned _ -> {
-                mustSend |= readers.isAnyWaiting();
-                recheckLater();
+            case PatchResult.Abandoned _ -> {
+                mustSend |= readers.hasReadsAwaitingResponse();
+                scheduleResend();
             }
-            case Answer.PodGone(int status, String reason) -> {
+            case PatchResult.PodGone(int status, String reason) -> {
                 log.atWarn()
                         .addKeyValue("status", status)
                         .addKeyValue("reason", reason)
                         .log("pod not found in the API server; its conditions are no longer updated");
-                readers.onGone();
+                readers.onPodGone();
                 stopped.complete(false);
             }
         }
-        next();
+        sendOrSchedule();
     }
 
-    private void recheckLater() {
-        needsRecheck = true;
-        repeatAt = now() + RECHECK.toNanos();
+    private void scheduleResend() {
+        needsResend = true;
+        nextResyncAtNanos = elapsedNanos() + RESEND_AFTER_TIMEOUT_DELAY.toNanos();
     }
 
-    private void watch(Application application) {
-        long now = now();
-        seenAt = now;
-        downSince = application.isDown() ? Math.min(downSince, now) : NEVER;
+    private void updateApplicationState(ApplicationState applicationState) {
+        long now = elapsedNanos();
+        applicationCheckedAtNanos = now;
+        applicationDownSinceNanos = applicationState.isDown() ? Math.min(applicationDownSinceNanos, now) : NEVER;
         // Once down, the application stays down while no container runs. After another crash, a container briefly shows
         // as terminated before the kubelet reports the backoff.
-        boolean isDownNow = application.isDelayed()
-                || (isDown && application.isDown())
-                || now - downSince >= DOWN_FOR_LONG.toNanos();
-        if (isDownNow != isDown) {
+        boolean isDownNow = applicationState.isInCrashLoopBackOff()
+                || (isApplicationDown && applicationState.isDown())
+                || now - applicationDownSinceNanos >= MIN_APPLICATION_DOWN_TIME.toNanos();
+        if (isDownNow != isApplicationDown) {
             log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
         }
-        if (isDownNow && !isDown) {
-            repeatAt = Math.min(repeatAt, now + SHORTEST_DELAY.toNanos()); // Notice a restart soon.
+        if (isDownNow && !isApplicationDown) {
+            nextResyncAtNanos = Math.min(nextResyncAtNanos, now + RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
         }
-        if (isDownNow || isDown) {
-            environment.after(0, () -> onRunning.accept(!isDownNow));
+        if (isDownNow || isApplicationDown) {
+            environment.after(0, () -> applicationRunningListener.accept(!isDownNow));
         }
-        isDown = isDownNow;
+        isApplicationDown = isDownNow;
     }
 
     /**
      * The patch request that is in flight.
      *
-     * @param isLast whether it was sent after {@link #stop}
+     * @param isFinalPatch whether it was sent after {@link #stop}
      */
-    private record Sent(
-            List<PodCondition> conditions, JsonObject annotations, boolean isLast, CompletableFuture<Answer> answer) {}
+    private record InFlightPatch(
+            List<PodCondition> conditions, JsonObject annotations, boolean isFinalPatch, CompletableFuture<PatchResult> result) {}
 }

@@ -12,46 +12,46 @@ import java.util.function.Consumer;
 final class PodReaders {
 
     private final List<Consumer<PodView>> observers = new ArrayList<>();
-    private final List<CompletableFuture<PodView>> beforeRequest = new ArrayList<>();
-    private final List<CompletableFuture<PodView>> beforeAnswer = new ArrayList<>();
-    private boolean isGone;
+    private final List<CompletableFuture<PodView>> readsAwaitingRequest = new ArrayList<>();
+    private final List<CompletableFuture<PodView>> readsAwaitingResponse = new ArrayList<>();
+    private boolean isPodGone;
 
     void observe(Consumer<PodView> observer) {
         observers.add(observer);
     }
 
     /** Registers a read, which completes with the response to a request that is sent after this call. */
-    CompletableFuture<PodView> add() {
-        if (isGone) {
+    CompletableFuture<PodView> addPendingRead() {
+        if (isPodGone) {
             return CompletableFuture.completedFuture(PodView.GONE);
         }
-        beforeRequest.add(new CompletableFuture<>());
-        return beforeRequest.getLast();
+        readsAwaitingRequest.add(new CompletableFuture<>());
+        return readsAwaitingRequest.getLast();
     }
 
-    boolean isGone() {
-        return isGone;
+    boolean isPodGone() {
+        return isPodGone;
     }
 
-    boolean isAnyWaiting() {
-        return !beforeAnswer.isEmpty();
+    boolean hasReadsAwaitingResponse() {
+        return !readsAwaitingResponse.isEmpty();
     }
 
-    void onSent() {
-        beforeAnswer.addAll(beforeRequest);
-        beforeRequest.clear();
+    void onRequestSent() {
+        readsAwaitingResponse.addAll(readsAwaitingRequest);
+        readsAwaitingRequest.clear();
     }
 
-    void onAnswer(PodView view) {
+    void onResponse(PodView view) {
         observers.forEach(observer -> observer.accept(view));
-        List<CompletableFuture<PodView>> answered = List.copyOf(beforeAnswer);
-        beforeAnswer.clear();
+        List<CompletableFuture<PodView>> answered = List.copyOf(readsAwaitingResponse);
+        readsAwaitingResponse.clear();
         answered.forEach(reader -> reader.complete(view));
     }
 
-    void onGone() {
-        isGone = true;
-        onSent();
-        onAnswer(PodView.GONE);
+    void onPodGone() {
+        isPodGone = true;
+        onRequestSent();
+        onResponse(PodView.GONE);
     }
 }

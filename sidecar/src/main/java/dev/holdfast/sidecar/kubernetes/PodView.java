@@ -10,45 +10,45 @@ import java.util.Optional;
  * A snapshot of this pod, taken from one response of the API server.
  *
  * @param isReady whether all containers are ready, regardless of readiness gates
- * @param isCreated whether the kubelet has ever created one of the application's containers
+ * @param hasCreatedContainer whether the kubelet has ever created one of the application's containers
  * @param sidecarImage the sidecar's image in the pod spec; empty if there is none
- * @param canResume false if an annotation marks that image as unable to resume saved leases
- * @param sidecarRestarts how often the kubelet has restarted the sidecar
+ * @param canResumeLeases false if an annotation marks that image as unable to resume saved leases
+ * @param sidecarRestartCount how often the kubelet has restarted the sidecar
  */
 public record PodView(
-        Containers containers,
+        ContainersPhase containers,
         boolean isReady,
-        boolean isCreated,
-        Fate fate,
+        boolean hasCreatedContainer,
+        TerminationState terminationState,
         String sidecarImage,
-        boolean canResume,
-        int sidecarRestarts,
-        Restarts restarts,
-        Creation creation) {
+        boolean canResumeLeases,
+        int sidecarRestartCount,
+        ContainerRestarts restarts,
+        ContainerCreationGate creationGate) {
 
     /** The snapshot that stands for a pod that no longer exists. */
     public static final PodView GONE = new PodView(
-            Containers.WAITING, false, true, new Fate.Gone(), "", true, 0, Restarts.NONE, Creation.UNSTOPPABLE);
+            ContainersPhase.WAITING, false, true, new TerminationState.ForceDeleted(), "", true, 0, ContainerRestarts.NONE, ContainerCreationGate.UNSTOPPABLE);
 
-    private static final String SIDECAR = "holdfast";
+    private static final String SIDECAR_CONTAINER_NAME = "holdfast";
 
     /**
      * The annotation that names a sidecar image that cannot resume saved leases. The kubectl plugin sets it after it
      * has tested the next image.
      */
-    private static final String CANNOT_RESUME = "holdfast.dev/cannot-resume";
+    private static final String CANNOT_RESUME_ANNOTATION = "holdfast.dev/cannot-resume";
 
     /**
      * The minimum time that the kubelet leaves between SIGTERM and SIGKILL, even if a {@code preStop} hook has used up
      * the grace period.
      */
-    private static final long LEAST_SECONDS = 2;
+    private static final long MIN_GRACE_PERIOD_SECONDS = 2;
 
     /**
      * Which mechanism, if any, can still keep the kubelet from creating the application's containers once it has begun
      * trying.
      */
-    public enum Creation {
+    public enum ContainerCreationGate {
         /**
          * The sidecar is the last init container, so after a sidecar restart the kubelet waits for its startup probe.
          */
@@ -65,23 +65,23 @@ public record PodView(
     }
 
     /** Whether the pod is terminating, and how. */
-    public sealed interface Fate {
+    public sealed interface TerminationState {
 
         /** There is no sign that the pod is terminating. */
-        record Stays() implements Fate {}
+        record NotTerminating() implements TerminationState {}
 
         /** Kubernetes is about to evict the pod ({@code DisruptionTarget}), but has set no deadline yet. */
-        record Disrupted() implements Fate {}
+        record EvictionPending() implements TerminationState {}
 
         /**
          * The pod is being deleted, and the kubelet kills the application when the grace period expires.
          *
-         * @param mayOverrun whether a {@code preStop} hook may run so long that the kill comes up to two seconds later
+         * @param mayExceedGracePeriod whether a {@code preStop} hook may run so long that the kill comes up to two seconds later
          */
-        record Deleted(Duration grace, boolean mayOverrun) implements Fate {}
+        record Terminating(Duration gracePeriod, boolean mayExceedGracePeriod) implements TerminationState {}
 
         /** The pod was force-deleted. The kubelet kills the application about two seconds after it learns of that. */
-        record Gone() implements Fate {}
+        record ForceDeleted() implements TerminationState {}
     }
 
     /**
@@ -90,60 +90,60 @@ public record PodView(
      * @param date the {@code Date} header of the API server's response; empty if it has none
      */
     static PodView of(JsonObject pod, Optional<String> date) {
-        List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
-        String image = sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", "");
+        List<JsonObject> statuses = JsonFields.objectList(pod, "status", "containerStatuses");
+        String image = findSidecar(JsonFields.objectList(pod, "spec", "initContainers")).getString("image", "");
         return new PodView(
-                Containers.of(pod, JsonFields.date(date)),
+                ContainersPhase.of(pod, JsonFields.parseDateHeader(date)),
                 hasCondition(pod, "ContainersReady"),
                 statuses.stream().anyMatch(PodView::wasCreated),
-                fate(pod),
+                terminationState(pod),
                 image,
-                !image.equals(JsonFields.at(pod, "metadata", "annotations").getString(CANNOT_RESUME)),
-                sidecar(JsonFields.list(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0),
-                Restarts.of(pod),
-                creation(pod));
+                !image.equals(JsonFields.objectAt(pod, "metadata", "annotations").getString(CANNOT_RESUME_ANNOTATION)),
+                findSidecar(JsonFields.objectList(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0),
+                ContainerRestarts.of(pod),
+                creationGate(pod));
     }
 
-    private static Creation creation(JsonObject pod) {
-        List<String> names = JsonFields.list(pod, "spec", "initContainers").stream()
+    private static ContainerCreationGate creationGate(JsonObject pod) {
+        List<String> names = JsonFields.objectList(pod, "spec", "initContainers").stream()
                 .map(container -> container.getString("name", ""))
                 .toList();
         if (names.contains(PodContract.WAIT_CONTAINER)) {
             String mayStart =
-                    JsonFields.at(pod, "metadata", "annotations").getString(PodContract.MAY_START_ANNOTATION, "");
-            return mayStart.isEmpty() ? Creation.BLOCKED : Creation.ALLOWED;
+                    JsonFields.objectAt(pod, "metadata", "annotations").getString(PodContract.MAY_START_ANNOTATION, "");
+            return mayStart.isEmpty() ? ContainerCreationGate.BLOCKED : ContainerCreationGate.ALLOWED;
         }
-        return !names.isEmpty() && names.getLast().equals(SIDECAR) ? Creation.FOLLOWS_PROBE : Creation.UNSTOPPABLE;
+        return !names.isEmpty() && names.getLast().equals(SIDECAR_CONTAINER_NAME) ? ContainerCreationGate.FOLLOWS_PROBE : ContainerCreationGate.UNSTOPPABLE;
     }
 
     private static boolean wasCreated(JsonObject status) {
         return status.containsKey("containerID")
-                || !JsonFields.has(status, "state", "waiting")
-                || !JsonFields.at(status, "lastState").isEmpty();
+                || !JsonFields.hasField(status, "state", "waiting")
+                || !JsonFields.objectAt(status, "lastState").isEmpty();
     }
 
-    private static JsonObject sidecar(List<JsonObject> containers) {
+    private static JsonObject findSidecar(List<JsonObject> containers) {
         return containers.stream()
-                .filter(container -> SIDECAR.equals(container.getString("name")))
+                .filter(container -> SIDECAR_CONTAINER_NAME.equals(container.getString("name")))
                 .findFirst()
                 .orElseGet(JsonObject::new);
     }
 
-    private static Fate fate(JsonObject pod) {
-        JsonObject metadata = JsonFields.at(pod, "metadata");
+    private static TerminationState terminationState(JsonObject pod) {
+        JsonObject metadata = JsonFields.objectAt(pod, "metadata");
         if (metadata.containsKey("deletionTimestamp")) {
-            long grace = metadata.getLong("deletionGracePeriodSeconds", 0L);
-            boolean mayOverrun = JsonFields.list(pod, "spec", "containers").stream()
-                    .map(container -> JsonFields.at(container, "lifecycle", "preStop"))
+            long gracePeriod = metadata.getLong("deletionGracePeriodSeconds", 0L);
+            boolean mayExceedGracePeriod = JsonFields.objectList(pod, "spec", "containers").stream()
+                    .map(container -> JsonFields.objectAt(container, "lifecycle", "preStop"))
                     .anyMatch(hook -> !hook.isEmpty()
-                            && JsonFields.at(hook, "sleep").getLong("seconds", grace) > grace - LEAST_SECONDS);
-            return grace < LEAST_SECONDS ? new Fate.Gone() : new Fate.Deleted(Duration.ofSeconds(grace), mayOverrun);
+                            && JsonFields.objectAt(hook, "sleep").getLong("seconds", gracePeriod) > gracePeriod - MIN_GRACE_PERIOD_SECONDS);
+            return gracePeriod < MIN_GRACE_PERIOD_SECONDS ? new TerminationState.ForceDeleted() : new TerminationState.Terminating(Duration.ofSeconds(gracePeriod), mayExceedGracePeriod);
         }
-        return hasCondition(pod, "DisruptionTarget") ? new Fate.Disrupted() : new Fate.Stays();
+        return hasCondition(pod, "DisruptionTarget") ? new TerminationState.EvictionPending() : new TerminationState.NotTerminating();
     }
 
     private static boolean hasCondition(JsonObject pod, String type) {
-        return JsonFields.list(pod, "status", "conditions").stream()
+        return JsonFields.objectList(pod, "status", "conditions").stream()
                 .anyMatch(condition ->
                         type.equals(condition.getString("type")) && "True".equals(condition.getString("status")));
     }

@@ -3,10 +3,10 @@ package dev.holdfast.sidecar.pod;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -50,11 +50,11 @@ final class Candidacy implements PodWatch {
     private volatile boolean hasCalledLately;
 
     private Standing priority = Standing.STARTING;
-    private Containers containers = Containers.WAITING;
+    private ContainersPhase containers = ContainersPhase.WAITING;
     private boolean isEnding;
 
     /**
-     * True from a container failure until the application has run for {@link Containers#PROOF}. During that time, a
+     * True from a container failure until the application has run for {@link ContainersPhase#MIN_UPTIME}. During that time, a
      * single request does not prove that it works.
      */
     private boolean hasFailed;
@@ -94,9 +94,9 @@ final class Candidacy implements PodWatch {
         if (firstRequest == null) {
             firstRequest = now;
         }
-        hasFailed &= now.leastSince(firstRequest) < Containers.PROOF.toNanos();
-        if (containers == Containers.FAILING) {
-            containers = Containers.NEW;
+        hasFailed &= now.leastSince(firstRequest) < ContainersPhase.MIN_UPTIME.toNanos();
+        if (containers == ContainersPhase.FAILING) {
+            containers = ContainersPhase.NEW;
             readAfter = FIRST_READ;
             readLater();
         }
@@ -116,16 +116,16 @@ final class Candidacy implements PodWatch {
     }
 
     private synchronized void onPod(PodView view) {
-        isEnding = !(view.fate() instanceof Fate.Stays);
-        if (containers == Containers.STEADY) {
+        isEnding = !(view.terminationState() instanceof TerminationState.NotTerminating);
+        if (containers == ContainersPhase.STEADY) {
             readAfter = FIRST_READ;
         }
         containers = view.containers();
-        if (containers == Containers.FAILING) {
+        if (containers == ContainersPhase.FAILING) {
             hasFailed = true;
             isProven = false;
             firstRequest = null;
-        } else if (containers == Containers.STEADY) {
+        } else if (containers == ContainersPhase.STEADY) {
             hasFailed = false;
             isProven = true;
         }
@@ -137,7 +137,7 @@ final class Candidacy implements PodWatch {
     private void decide() {
         Standing now = isEnding
                 ? Standing.LEAVING
-                : containers == Containers.FAILING ? Standing.FAILING : isProven ? Standing.WORKS : Standing.STARTING;
+                : containers == ContainersPhase.FAILING ? Standing.FAILING : isProven ? Standing.WORKS : Standing.STARTING;
         if (now != priority) {
             priority = now;
             log.atInfo()
@@ -150,7 +150,7 @@ final class Candidacy implements PodWatch {
     /** Schedules the next read of the pod, with exponential backoff, unless its containers are running steadily. */
     private void readLater() {
         nextRead.cancel();
-        if (containers != Containers.STEADY) {
+        if (containers != ContainersPhase.STEADY) {
             nextRead = environment.after(min(readAfter, held > 0 ? LONGEST_READ_OF_HOLDER : LONGEST_READ), this::read);
         }
     }
@@ -186,7 +186,7 @@ final class Candidacy implements PodWatch {
      */
     private void offer() {
         boolean hadItsChance =
-                containers != Containers.NEW && PERIOD.multipliedBy(periodsHeld).compareTo(Containers.PROOF) >= 0;
+                containers != ContainersPhase.NEW && PERIOD.multipliedBy(periodsHeld).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
         if (held > 0 && (priority == Standing.FAILING || (priority == Standing.STARTING && hadItsChance))) {
             giveWay.run();
         }

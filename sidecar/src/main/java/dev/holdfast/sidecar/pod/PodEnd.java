@@ -2,10 +2,10 @@ package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -61,7 +61,7 @@ public final class PodEnd {
     private final OwnPod pod;
     private final Consumer<Duration> onKnown;
 
-    private Fate fate = new Fate.Stays();
+    private TerminationState fate = new TerminationState.NotTerminating();
     private @Nullable String image;
     private boolean hasNewImage;
 
@@ -125,15 +125,15 @@ public final class PodEnd {
     }
 
     private synchronized void onPod(PodView view) {
-        fate = view.fate();
-        hasFinished = view.containers() == Containers.FINISHED;
+        fate = view.terminationState();
+        hasFinished = view.containers() == ContainersPhase.FINISHED;
         image = image == null ? view.sidecarImage() : image;
         hasNewImage = !view.sidecarImage().equals(image);
-        isReplaced = fate instanceof Fate.Stays && hasNewImage && view.canResume();
+        isReplaced = fate instanceof TerminationState.NotTerminating && hasNewImage && view.canResumeLeases();
         Duration lasts = switch (fate) {
-            case Fate.Deleted(var grace, var mayOverrun) -> grace.plus(mayOverrun ? VALID_AFTER_HOOK : LATE);
-            case Fate.Gone _ -> SHORTEST_GRACE.plus(LATE);
-            case Fate.Stays _, Fate.Disrupted _ -> null;
+            case TerminationState.Terminating(var grace, var mayOverrun) -> grace.plus(mayOverrun ? VALID_AFTER_HOOK : LATE);
+            case TerminationState.ForceDeleted _ -> SHORTEST_GRACE.plus(LATE);
+            case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
         if (calledAt != null && lasts != null) {
             Tick called = calledAt;
@@ -155,8 +155,8 @@ public final class PodEnd {
      *     terminating
      */
     public CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasAsked) {
-        return fate() instanceof Fate.Stays
-                ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.fate() instanceof Fate.Stays))
+        return fate() instanceof TerminationState.NotTerminating
+                ? pod.read().thenApply(view -> isReplaced() || (hasAsked && view.terminationState() instanceof TerminationState.NotTerminating))
                 : CompletableFuture.completedFuture(false);
     }
 
@@ -172,7 +172,7 @@ public final class PodEnd {
      * Whether the API server has shown that the pod is terminating or finished, so that no further sidecar will run.
      */
     public synchronized boolean isPodEnding() {
-        return hasFinished || !(fate instanceof Fate.Stays);
+        return hasFinished || !(fate instanceof TerminationState.NotTerminating);
     }
 
     /** Whether a {@code preStop} call has established the end of the grace period, and that end is past or imminent. */
@@ -180,7 +180,7 @@ public final class PodEnd {
         return untilKnownKill != null && untilKnownKill.get().compareTo(LATE_AFTER_HOOK) <= 0;
     }
 
-    private synchronized Fate fate() {
+    private synchronized TerminationState fate() {
         return fate;
     }
 
@@ -196,10 +196,10 @@ public final class PodEnd {
      */
     Duration untilKilled(boolean worksWithoutPolling) {
         return switch (fate()) {
-            case Fate.Stays _ -> Duration.ZERO;
-            case Fate.Deleted(var _, var mayOverrun) -> mayOverrun && worksWithoutPolling ? LATE_AFTER_HOOK : LATE;
-            case Fate.Disrupted _ -> LATE;
-            case Fate.Gone _ -> LATE_BY_FORCE;
+            case TerminationState.NotTerminating _ -> Duration.ZERO;
+            case TerminationState.Terminating(var _, var mayOverrun) -> mayOverrun && worksWithoutPolling ? LATE_AFTER_HOOK : LATE;
+            case TerminationState.EvictionPending _ -> LATE;
+            case TerminationState.ForceDeleted _ -> LATE_BY_FORCE;
         };
     }
 

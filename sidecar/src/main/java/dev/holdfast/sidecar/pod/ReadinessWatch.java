@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import java.time.Duration;
@@ -56,7 +56,7 @@ public final class ReadinessWatch {
         nextRead.cancel();
         hasBeenReady = view.isReady();
         onReadiness.accept(hasBeenReady);
-        if (view.containers() == Containers.STEADY && reads < MOST_READS && isAwaited.getAsBoolean()) {
+        if (view.containers() == ContainersPhase.STEADY && reads < MOST_READS && isAwaited.getAsBoolean()) {
             nextRead = environment.after(STEP.multipliedBy(++reads).toNanos(), pod::read);
         }
     }

@@ -5,10 +5,10 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
-import dev.holdfast.sidecar.kubernetes.PodView.Creation;
+import dev.holdfast.sidecar.kubernetes.PodView.ContainerCreationGate;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -174,21 +174,21 @@ final class UnstartedHolder implements PodWatch {
 
     private synchronized void onPod(PodView view) {
         nextRead.cancel();
-        isCreated |= view.isCreated();
-        if (askedAt.isPresent() && (isCreated || view.sidecarRestarts() > askedAt.getAsInt())) {
-            decide(view.creation());
+        isCreated |= view.hasCreatedContainer();
+        if (askedAt.isPresent() && (isCreated || view.sidecarRestartCount() > askedAt.getAsInt())) {
+            decide(view.creationGate());
         } else if (isCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
             if (wantsRestart) {
                 wantsRestart = false;
                 environment.after(LAST_PROBE.toNanos(), () -> hasAsked = false);
             }
-        } else if (askedAt.isEmpty() && view.creation() != Creation.UNSTOPPABLE) {
+        } else if (askedAt.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
             watch(view);
         }
-        if (view.creation() == Creation.BLOCKED
+        if (view.creationGate() == ContainerCreationGate.BLOCKED
                 && (isCreated || (!wantsRestart && !holdsBackStart && locks.areAllHeld()))) {
-            pod.allowStart(true);
+            pod.setStartAllowed(true);
         }
         if (!isCreated && (askedAt.isPresent() || locks.isAnyHeld())) {
             nextRead = environment.after(READ_EVERY.toNanos(), pod::read);
@@ -200,9 +200,9 @@ final class UnstartedHolder implements PodWatch {
      * lets the pod start. It hands over only if the marker file could be deleted, because with that old restart count a
      * later process would trust a stale pod status.
      */
-    private void decide(Creation creation) {
+    private void decide(ContainerCreationGate containerCreationGate) {
         askedAt = OptionalInt.empty();
-        boolean isStopped = creation == Creation.FOLLOWS_PROBE || (creation == Creation.BLOCKED && startedBlocked);
+        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE || (containerCreationGate == ContainerCreationGate.BLOCKED && startedBlocked);
         if (!note.toFile().delete() || isCreated || !isStopped) {
             holdsBackStart = false;
         } else {
@@ -213,13 +213,13 @@ final class UnstartedHolder implements PodWatch {
 
     private void watch(PodView view) {
         Tick now = environment.now();
-        if (view.containers() != Containers.FAILING || !locks.isAnyHeld()) {
+        if (view.containers() != ContainersPhase.FAILING || !locks.isAnyHeld()) {
             failingSince = null;
             return;
         }
         failingSince = failingSince == null ? now : failingSince;
-        boolean restartsAtOnce = view.sidecarRestarts() == 0 || now.leastSince(startedAt) > BACK_OFF_ENDS.toNanos();
-        if (!wantsRestart && restartsAtOnce && now.leastSince(failingSince) >= Containers.PROOF.toNanos()) {
+        boolean restartsAtOnce = view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > BACK_OFF_ENDS.toNanos();
+        if (!wantsRestart && restartsAtOnce && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
             locks.isBetterWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> askForRestart(view));
@@ -230,9 +230,9 @@ final class UnstartedHolder implements PodWatch {
 
     private synchronized void askForRestart(PodView view) {
         try {
-            Files.writeString(note, Integer.toString(view.sidecarRestarts()));
-            if (!isCreated && view.creation() != Creation.FOLLOWS_PROBE) {
-                pod.allowStart(false);
+            Files.writeString(note, Integer.toString(view.sidecarRestartCount()));
+            if (!isCreated && view.creationGate() != ContainerCreationGate.FOLLOWS_PROBE) {
+                pod.setStartAllowed(false);
             }
             hasAsked |= !isCreated;
             wantsRestart = !isCreated;

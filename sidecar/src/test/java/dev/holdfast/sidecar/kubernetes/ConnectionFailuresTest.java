@@ -97,7 +97,7 @@ class ConnectionFailuresTest {
     }
 
     private static Optional<ConnectionFailure> of(FailureCause... causes) {
-        return ConnectionFailures.of(List.of(causes));
+        return ConnectionFailures.mostCommon(List.of(causes));
     }
 
     @ParameterizedTest

@@ -10,7 +10,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.TestCertificates;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerOptions;
@@ -62,7 +62,7 @@ class PodConditionsOnApiServerTest {
         pod = new TestPod(server);
         conditions =
                 PodConditions.of(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx, system, Clock.systemUTC());
-        conditions.keep("payments", () -> condition);
+        conditions.maintainCondition("payments", () -> condition);
     }
 
     @AfterEach
@@ -77,7 +77,7 @@ class PodConditionsOnApiServerTest {
 
     private void become(PodCondition next) {
         condition = next;
-        conditions.next();
+        conditions.sendOrSchedule();
     }
 
     private void awaitCondition(String expected) {
@@ -110,7 +110,7 @@ class PodConditionsOnApiServerTest {
                 .isEqualTo(before.getMetadata().getLabels());
         assertThat(after.getMetadata().getAnnotations())
                 .isEqualTo(before.getMetadata().getAnnotations());
-        assertThat(conditions.failures()).isZero();
+        assertThat(conditions.failedRequestCount()).isZero();
     }
 
     @Test
@@ -133,7 +133,7 @@ class PodConditionsOnApiServerTest {
             become(holds(7));
             awaitCondition("True/Held/holds payments with fencing token 7");
             assertThat(pod.resource().get().getMetadata().getAnnotations()).doesNotContainValue("7");
-            assertThat(conditions.failures()).isZero();
+            assertThat(conditions.failedRequestCount()).isZero();
         }
         long[] token = {7};
         await().pollInterval(Duration.ofMillis(200))
@@ -163,17 +163,17 @@ class PodConditionsOnApiServerTest {
             awaitCondition("True/Held/holds 1 of 4 shards of payments");
             assertThat(pod.resource().get().getMetadata().getAnnotations().get("shards.holdfast.dev/payments"))
                     .isEqualTo(knowsShards ? shards.annotation() : null);
-            assertThat(conditions.failures()).isZero();
+            assertThat(conditions.failedRequestCount()).isZero();
         }
     }
 
     /** The API server learns of a policy some moments after its creation. Each policy denies this annotation. */
     private void awaitPolicy() {
-        PodStatus status =
-                new PodStatus(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
+        PodStatusClient status =
+                new PodStatusClient(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
         await().until(() -> status.patch(new JsonArray(), new JsonObject().put("tried", "" + System.nanoTime()))
                         .get()
-                instanceof Answer.Failed);
+                instanceof PatchResult.Failed);
     }
 
     @Test
@@ -185,7 +185,7 @@ class PodConditionsOnApiServerTest {
             become(holds(7));
             become(FOLLOWS);
             become(holds(9));
-            await().until(() -> conditions.failures() > 0);
+            await().until(() -> conditions.failedRequestCount() > 0);
             line.start();
             awaitCondition("True/Held/holds payments with fencing token 9");
             await().until(() -> !history.entries().isEmpty());
@@ -195,20 +195,20 @@ class PodConditionsOnApiServerTest {
 
     @Test
     void lossDoesNotWaitForAnAnswerThatNeverComes() throws Exception {
-        PodStatus status =
-                new PodStatus(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
-        BlockingQueue<CompletableFuture<Answer>> answers = new LinkedBlockingQueue<>();
+        PodStatusClient status =
+                new PodStatusClient(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);
+        BlockingQueue<CompletableFuture<PatchResult>> answers = new LinkedBlockingQueue<>();
         conditions = new PodConditions(
                 (changes, annotations) -> {
-                    CompletableFuture<Answer> answer = status.patch(changes, annotations);
+                    CompletableFuture<PatchResult> answer = status.patch(changes, annotations);
                     answers.add(answer);
                     return answer;
                 },
                 system,
                 Clock.systemUTC());
-        conditions.keep("payments", () -> condition);
+        conditions.maintainCondition("payments", () -> condition);
         conditions.start();
-        assertThat(answers.take().get(20, TimeUnit.SECONDS)).isInstanceOf(Answer.Patched.class);
+        assertThat(answers.take().get(20, TimeUnit.SECONDS)).isInstanceOf(PatchResult.Patched.class);
 
         CompletableFuture<?> isSilent = new CompletableFuture<>();
         CompletableFuture<byte[]> never = new CompletableFuture<>();
@@ -222,7 +222,7 @@ class PodConditionsOnApiServerTest {
         become(FOLLOWS);
 
         awaitCondition("False/Campaigning/follows pod b");
-        assertThat(answers.take()).isCompletedWithValue(new Answer.Abandoned());
+        assertThat(answers.take()).isCompletedWithValue(new PatchResult.Abandoned());
     }
 
     @Test
@@ -236,14 +236,14 @@ class PodConditionsOnApiServerTest {
         assertThat(after.getMetadata().getResourceVersion())
                 .isEqualTo(other.getMetadata().getResourceVersion());
         assertThat(pod.condition("payments")).isEmpty();
-        assertThat(conditions.failures()).isZero();
+        assertThat(conditions.failedRequestCount()).isZero();
     }
 
     @Test
     void tokenOfADeletedPodIsRefused() {
         Pod other = pod.replace();
         conditions.start();
-        await().until(() -> conditions.failures() >= 2);
+        await().until(() -> conditions.failedRequestCount() >= 2);
         assertThat(pod.resource().get().getMetadata().getResourceVersion())
                 .isEqualTo(other.getMetadata().getResourceVersion());
     }
@@ -272,7 +272,7 @@ class PodConditionsOnApiServerTest {
     void conditionIsSentOnceTheRoleBindingExists() {
         pod.revokePermissions();
         conditions.start();
-        await().until(() -> conditions.failures() >= 2);
+        await().until(() -> conditions.failedRequestCount() >= 2);
         List<io.fabric8.kubernetes.api.model.PodCondition> meanwhile = pod.conditions();
         pod.grantPermissions();
         awaitCondition("False/Campaigning/no pod holds it");
@@ -283,7 +283,7 @@ class PodConditionsOnApiServerTest {
     void tokenIsReadForEachRequest() throws Exception {
         pod.writeToken("expired");
         conditions.start();
-        await().until(() -> conditions.failures() > 0);
+        await().until(() -> conditions.failedRequestCount() > 0);
         pod.writeToken(pod.token());
         awaitCondition("False/Campaigning/no pod holds it");
     }
@@ -293,7 +293,7 @@ class PodConditionsOnApiServerTest {
         String right = TestApiServer.running().caCertificate();
         pod.writeAuthority(Files.readString(TestCertificates.make().certificate()));
         conditions.start();
-        await().until(() -> conditions.failures() >= 2);
+        await().until(() -> conditions.failedRequestCount() >= 2);
         assertThat(pod.condition("payments")).isEmpty();
         pod.writeAuthority(right);
         awaitCondition("False/Campaigning/no pod holds it");
@@ -322,15 +322,15 @@ class PodConditionsOnApiServerTest {
 
         // Under another name, the server must receive no request.
         PodConditions elsewhere = PodConditions.of(pod.seenFrom("localhost", port), vertx, system, Clock.systemUTC());
-        elsewhere.keep("payments", () -> condition);
+        elsewhere.maintainCondition("payments", () -> condition);
         elsewhere.start();
-        await().until(() -> elsewhere.failures() >= 2);
+        await().until(() -> elsewhere.failedRequestCount() >= 2);
 
         assertThat(requests).isEmpty();
 
         // Under its own name, it receives the request. So only the name caused the failures above.
         PodConditions here = PodConditions.of(pod.seenFrom("127.0.0.1", port), vertx, system, Clock.systemUTC());
-        here.keep("payments", () -> condition);
+        here.maintainCondition("payments", () -> condition);
         here.start();
         await().untilAsserted(() -> assertThat(requests)
                 .containsExactly("Bearer " + Files.readString(pod.directory().resolve("kubernetes/token"))));

@@ -16,7 +16,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -41,23 +41,23 @@ class PodConditionsTest {
             PodCondition.of("payments", CandidateReport.campaigning(Optional.of("b")), Set.of());
     private static final PodCondition STOPPING = PodCondition.stopping("payments");
     private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
-    private static final Answer PATCHED = patched(new Application(false, false, false));
-    private static final Answer DOWN = patched(new Application(false, true, false));
-    private static final Answer UNREACHABLE = new Answer.Failed(Answer.NONE, "Connection refused", false);
-    private static final Answer DENIED = new Answer.Failed(
+    private static final PatchResult PATCHED = patched(new ApplicationState(false, false, false));
+    private static final PatchResult DOWN = patched(new ApplicationState(false, true, false));
+    private static final PatchResult UNREACHABLE = new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "Connection refused", false);
+    private static final PatchResult DENIED = new PatchResult.Failed(
             403,
             "pods \"shop-0\" is forbidden: ValidatingAdmissionPolicy 'holdfast-own-condition' with binding"
                     + " 'holdfast-own-condition' denied request: a workload may not change its pod's metadata",
             false);
-    private static final Answer NO_ANSWER = new Answer.Failed(Answer.NONE, "no answer within 5 s", true);
+    private static final PatchResult NO_ANSWER = new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "no answer within 5 s", true);
 
     private final FakeTime time = new FakeTime();
     private final FakePodStatus pod = new FakePodStatus();
     private final PodConditions conditions = new PodConditions(pod::patch, time, time.clock());
     private PodCondition condition = NO_HOLDER;
 
-    private static Answer patched(Application application) {
-        return new Answer.Patched(application, VIEW);
+    private static PatchResult patched(ApplicationState applicationState) {
+        return new PatchResult.Patched(applicationState, VIEW);
     }
 
     private static PodCondition holds(long token) {
@@ -65,7 +65,7 @@ class PodConditionsTest {
     }
 
     private void start() {
-        conditions.keep("payments", () -> condition);
+        conditions.maintainCondition("payments", () -> condition);
         conditions.start();
     }
 
@@ -92,7 +92,7 @@ class PodConditionsTest {
         JsonObject first = pod.onlyPatch().json().getJsonObject(0);
         pod.answer(PATCHED);
 
-        var _ = conditions.reportAgain();
+        var _ = conditions.resendAll();
 
         assertThat(pod.patches.getLast().json()).containsExactly(first);
         assertThat(pod.patches).hasSize(2);
@@ -103,7 +103,7 @@ class PodConditionsTest {
         VirtualNodes nodes = new VirtualNodes(1);
         Election election = electionOn(nodes);
         Set<Flag> flags = EnumSet.noneOf(Flag.class);
-        conditions.keep(election, () -> flags);
+        conditions.maintainCondition(election, () -> flags);
         election.start();
         election.supervise();
         nodes.advance(Duration.ofSeconds(1));
@@ -113,7 +113,7 @@ class PodConditionsTest {
 
         flags.add(Flag.WITHOUT_WORKER);
         conditions.onChange("payments");
-        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
 
         assertThat(pod.last().held()).isTrue();
         assertThat(pod.last().reason()).isEqualTo(plain.reason());
@@ -124,7 +124,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         flags.clear();
         conditions.onChange("payments");
-        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);
     }
@@ -133,7 +133,7 @@ class PodConditionsTest {
     void podThatStandsDownDoesNotSayThatItAsks() {
         VirtualNodes nodes = new VirtualNodes(1);
         Election election = electionOn(nodes);
-        conditions.keep(election, () -> Set.of(Flag.ASKING));
+        conditions.maintainCondition(election, () -> Set.of(Flag.ASKING));
         election.start();
         nodes.advance(Duration.ofSeconds(1));
 
@@ -196,7 +196,7 @@ class PodConditionsTest {
     void starvedSidecarKeepsItsConnectionAndReportsOnlyTheLastOfManyChanges() {
         condition = holds(1);
         start();
-        conditions.reportCpu(true);
+        conditions.setCpuStarved(true);
 
         become(FOLLOWS);
         assertThat(pod.last()).isEqualTo(holds(1));
@@ -206,7 +206,7 @@ class PodConditionsTest {
             become(holds(token));
         }
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.STARVED_PAUSE);
+        time.advance(PodConditions.MIN_PATCH_INTERVAL_WHILE_STARVED);
 
         assertThat(pod.last()).isEqualTo(holds(10));
     }
@@ -214,7 +214,7 @@ class PodConditionsTest {
     @Test
     void starvedSidecarReadsItsPodAtOnce() {
         start();
-        conditions.reportCpu(true);
+        conditions.setCpuStarved(true);
         pod.answer(PATCHED);
 
         CompletableFuture<PodView> view = conditions.read();
@@ -229,7 +229,7 @@ class PodConditionsTest {
         AtomicInteger token = new AtomicInteger(1);
         AtomicInteger reads = new AtomicInteger();
         for (String lock : locks) {
-            conditions.keep(lock, () -> {
+            conditions.maintainCondition(lock, () -> {
                 reads.incrementAndGet();
                 return PodCondition.held(lock, new HoldReport(token.get(), 0), Set.of());
             });
@@ -249,7 +249,7 @@ class PodConditionsTest {
     void onlyChangesAreSent() {
         start();
         pod.answer(PATCHED);
-        conditions.next();
+        conditions.sendOrSchedule();
         assertThat(pod.patches).hasSize(1);
         become(holds(7));
         assertThat(pod.last()).isEqualTo(holds(7));
@@ -264,7 +264,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         time.advance(Duration.ofSeconds(10));
         become(FOLLOWS);
-        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
         String other = pod.onlyPatch().transitionTime();
         pod.answer(PATCHED);
         time.advance(Duration.ofSeconds(8));
@@ -290,7 +290,7 @@ class PodConditionsTest {
         start();
         pod.answer(PATCHED);
         become(FOLLOWS);
-        time.advance(PodConditions.MESSAGE_DELAY.minusMillis(1));
+        time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.minusMillis(1));
         assertThat(pod.patches).hasSize(1);
         become(holds(7));
         assertThat(pod.patches).hasSize(2);
@@ -311,14 +311,14 @@ class PodConditionsTest {
         become(FOLLOWS);
         pod.answer(PATCHED);
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.MESSAGE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
         assertThat(pod.patches).hasSize(2);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
     }
 
     @Test
     void oneRequestContainsAllChangedLocks() {
-        conditions.keep(
+        conditions.maintainCondition(
                 "reports", () -> PodCondition.of("reports", CandidateReport.campaigning(Optional.empty()), Set.of()));
         start();
         assertThat(pod.onlyPatch().conditions()).extracting(PodCondition::lock).containsExactly("payments", "reports");
@@ -343,7 +343,7 @@ class PodConditionsTest {
         start();
         List<Duration> pauses = new ArrayList<>();
         for (int i = 0; i < 9; i++) {
-            pod.answer(i % 2 == 0 ? UNREACHABLE : new Answer.Failed(503, "busy", false));
+            pod.answer(i % 2 == 0 ? UNREACHABLE : new PatchResult.Failed(503, "busy", false));
             pauses.add(untilNextPatch());
         }
         long full = 250;
@@ -351,7 +351,7 @@ class PodConditionsTest {
             assertThat(pause.toMillis()).isBetween(full / 2, full);
             full = Math.min(2 * full, 15_000);
         }
-        assertThat(conditions.failures()).isEqualTo(9);
+        assertThat(conditions.failedRequestCount()).isEqualTo(9);
         pod.answer(PATCHED);
         become(holds(7));
         pod.answer(UNREACHABLE);
@@ -380,7 +380,7 @@ class PodConditionsTest {
         assertThat(pod.patches).hasSize(2);
         assertThat(pod.last()).isEqualTo(holds(7));
         pod.answer(PATCHED);
-        time.advance(PodConditions.REPEAT.minusSeconds(1));
+        time.advance(PodConditions.RESYNC_INTERVAL.minusSeconds(1));
         assertThat(pod.patches).hasSize(2);
     }
 
@@ -388,11 +388,11 @@ class PodConditionsTest {
     void heldConditionIsSentRepeatedly() {
         start();
         pod.answer(PATCHED);
-        time.advance(PodConditions.REPEAT.multipliedBy(3));
+        time.advance(PodConditions.RESYNC_INTERVAL.multipliedBy(3));
         assertThat(pod.patches).as("a follower repeats nothing").hasSize(1);
         become(holds(7));
         pod.answer(PATCHED);
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         assertThat(pod.patches).hasSize(3);
         assertThat(pod.last()).isEqualTo(holds(7));
     }
@@ -405,19 +405,19 @@ class PodConditionsTest {
         become(holds(7));
         pod.answer(DOWN);
         pod.answer(DOWN);
-        time.advance(PodConditions.REPEAT.minusSeconds(10));
+        time.advance(PodConditions.RESYNC_INTERVAL.minusSeconds(10));
         assertThat(running).as("a container may be restarting").isEmpty();
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         pod.answer(DOWN);
         time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false);
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         pod.answer(DOWN);
         time.advance(Duration.ZERO);
         assertThat(running)
                 .as("a container may have acquired a key and ended again")
                 .containsExactly(false, false);
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         pod.answer(PATCHED);
         time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false, false, true);
@@ -429,12 +429,12 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(patched(new Application(false, true, true)));
+        pod.answer(patched(new ApplicationState(false, true, true)));
         time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false);
-        pod.answer(patched(new Application(false, true, true)));
+        pod.answer(patched(new ApplicationState(false, true, true)));
         pod.patches.clear();
-        time.advance(PodConditions.SHORTEST_DELAY);
+        time.advance(PodConditions.RESTART_CHECK_DELAY);
         assertThat(pod.patches).hasSize(1);
         pod.answer(PATCHED);
         time.advance(Duration.ZERO);
@@ -448,8 +448,8 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(patched(new Application(false, true, true)));
-        time.advance(PodConditions.SHORTEST_DELAY);
+        pod.answer(patched(new ApplicationState(false, true, true)));
+        time.advance(PodConditions.RESTART_CHECK_DELAY);
         pod.answer(DOWN);
         time.advance(Duration.ZERO);
         assertThat(running).doesNotContain(true);
@@ -462,13 +462,13 @@ class PodConditionsTest {
         conditions.watchApplication(() -> false, running::add);
         start();
         become(holds(7));
-        pod.answer(patched(new Application(false, true, true)));
-        Answer failed = new Answer.Failed(Answer.NONE, "no answer", false);
-        time.advance(PodConditions.REPEAT.plusSeconds(5));
+        pod.answer(patched(new ApplicationState(false, true, true)));
+        PatchResult failed = new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "no answer", false);
+        time.advance(PodConditions.RESYNC_INTERVAL.plusSeconds(5));
         pod.answer(failed);
         time.advance(Duration.ZERO);
         assertThat(running).as("one failed request is no outage").containsExactly(false);
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         pod.answer(failed);
         time.advance(Duration.ZERO);
         assertThat(running).containsExactly(false, true);
@@ -479,10 +479,10 @@ class PodConditionsTest {
         boolean[] holdsKeys = {false};
         conditions.watchApplication(() -> holdsKeys[0], _ -> {});
         conditions.start();
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         assertThat(pod.patches).isEmpty();
         holdsKeys[0] = true;
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         assertThat(pod.onlyPatch().conditions()).isEmpty();
     }
 
@@ -492,9 +492,9 @@ class PodConditionsTest {
         start();
         become(holds(7));
         CompletableFuture<Boolean> stopped = conditions.stop();
-        pod.answer(patched(new Application(false, false, false)));
+        pod.answer(patched(new ApplicationState(false, false, false)));
         assertThat(stopped).isNotDone();
-        pod.answer(patched(new Application(true, false, false)));
+        pod.answer(patched(new ApplicationState(true, false, false)));
         assertThat(stopped).isCompletedWithValue(true);
     }
 
@@ -509,7 +509,7 @@ class PodConditionsTest {
         pod.answer(UNREACHABLE);
         assertThat(view).isNotDone();
         time.advance(Duration.ofMillis(250));
-        pod.answer(new Answer.PodGone(404, "not found"));
+        pod.answer(new PatchResult.PodGone(404, "not found"));
 
         assertThat(view).isCompletedWithValue(PodView.GONE);
         assertThat(conditions.read()).isCompletedWithValue(PodView.GONE);
@@ -523,11 +523,11 @@ class PodConditionsTest {
         become(FOLLOWS);
         assertThat(pod.patches).hasSize(3);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
-        assertThat(conditions.failures()).isZero();
+        assertThat(conditions.failedRequestCount()).isZero();
         pod.answer(PATCHED);
         assertThat(pod.patches).hasSize(3);
         // The API server may have applied the abandoned request after this one.
-        time.advance(PodConditions.RECHECK);
+        time.advance(PodConditions.RESEND_AFTER_TIMEOUT_DELAY);
         assertThat(pod.patches).hasSize(4);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
         pod.answer(PATCHED);
@@ -545,9 +545,9 @@ class PodConditionsTest {
         assertThat(pod.onlyPatch().json().getJsonObject(0).getString("status")).isEqualTo("True");
         assertThat(pod.onlyPatch().annotations()).isEmpty();
         pod.answer(PATCHED);
-        assertThat(conditions.failures()).isZero();
+        assertThat(conditions.failedRequestCount()).isZero();
 
-        time.advance(PodConditions.REPEAT);
+        time.advance(PodConditions.RESYNC_INTERVAL);
         assertThat(pod.patches).as("the denied patch is not repeated").hasSize(4);
         assertThat(pod.onlyPatch().annotations()).isEmpty();
         pod.answer(PATCHED);
@@ -565,8 +565,8 @@ class PodConditionsTest {
         pod.answer(PATCHED);
 
         int leftOut = 0;
-        while (time.sinceStart().compareTo(DeniedAnnotations.LEFT_OUT) < 0) {
-            time.advance(PodConditions.REPEAT);
+        while (time.sinceStart().compareTo(DeniedAnnotations.DENIAL_TTL) < 0) {
+            time.advance(PodConditions.RESYNC_INTERVAL);
             leftOut += pod.onlyPatch().annotations().isEmpty() ? 1 : 0;
             pod.answer(PATCHED);
         }
@@ -578,9 +578,9 @@ class PodConditionsTest {
     @Test
     void missingRightsAreNotTakenForADenialOfAnnotations() {
         start();
-        pod.answer(new Answer.Failed(403, "pods \"shop-0\" is forbidden: User \"shop\" cannot patch", false));
+        pod.answer(new PatchResult.Failed(403, "pods \"shop-0\" is forbidden: User \"shop\" cannot patch", false));
         assertThat(pod.patches).hasSize(1);
-        assertThat(conditions.failures()).isOne();
+        assertThat(conditions.failedRequestCount()).isOne();
     }
 
     @Test
@@ -604,7 +604,7 @@ class PodConditionsTest {
     @Test
     void noRequestFollowsWhenThePodIsGone() {
         start();
-        pod.answer(new Answer.PodGone(409, "uid"));
+        pod.answer(new PatchResult.PodGone(409, "uid"));
         become(holds(7));
         time.advance(Duration.ofMinutes(1));
         assertThat(pod.patches).hasSize(1);
@@ -645,7 +645,7 @@ class PodConditionsTest {
 
     @Test
     void burstOfShardsIsOnePatch() {
-        condition = owns(1).atStop();
+        condition = owns(1).forShutdown();
         start();
         pod.answer(PATCHED);
         for (int count = 1; count <= 64; count++) {
@@ -653,7 +653,7 @@ class PodConditionsTest {
             time.advance(Duration.ofMillis(5));
         }
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.SHARDS_DELAY.minusMillis(64 * 5L));
+        time.advance(PodConditions.SHARDS_DEBOUNCE_DELAY.minusMillis(64 * 5L));
         assertThat(pod.last().message()).isEqualTo("holds 64 of 64 shards of payments");
         assertThat(pod.onlyPatch().annotations().getMap()).containsOnlyKeys("shards.holdfast.dev/payments");
         assertThat(pod.onlyPatch().annotations().getString("shards.holdfast.dev/payments"))
@@ -687,7 +687,7 @@ class PodConditionsTest {
     private static final class FakePodStatus {
         private final List<Patch> patches = new ArrayList<>();
 
-        CompletableFuture<Answer> patch(JsonArray conditions, JsonObject annotations) {
+        CompletableFuture<PatchResult> patch(JsonArray conditions, JsonObject annotations) {
             assertThat(patches).allMatch(patch -> patch.answer().isDone());
             patches.add(new Patch(conditions, annotations, new CompletableFuture<>()));
             return patches.getLast().answer();
@@ -703,12 +703,12 @@ class PodConditionsTest {
             return onlyPatch().conditions().getFirst();
         }
 
-        void answer(Answer answer) {
-            onlyPatch().answer().complete(answer);
+        void answer(PatchResult patchResult) {
+            onlyPatch().answer().complete(patchResult);
         }
     }
 
-    private record Patch(JsonArray json, JsonObject annotations, CompletableFuture<Answer> answer) {
+    private record Patch(JsonArray json, JsonObject annotations, CompletableFuture<PatchResult> answer) {
 
         List<PodCondition> conditions() {
             return json.stream()

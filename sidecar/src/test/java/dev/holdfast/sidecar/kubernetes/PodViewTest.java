@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
@@ -60,13 +60,13 @@ class PodViewTest {
         "crashedAfterMinutes, FAILING, true",
         "crashedAfterLong, WAITING, true",
     })
-    void containers(String names, Containers expected, boolean isCreated) {
+    void containers(String names, ContainersPhase expected, boolean isCreated) {
         String statuses = Stream.of(names.split(" ")).map(STATUSES::get).collect(Collectors.joining(","));
 
         PodView view = view("{'status':{'containerStatuses':[" + statuses + "]}}");
 
         assertThat(view.containers()).isEqualTo(expected);
-        assertThat(view.isCreated()).isEqualTo(isCreated);
+        assertThat(view.hasCreatedContainer()).isEqualTo(isCreated);
     }
 
     @ParameterizedTest
@@ -84,7 +84,7 @@ class PodViewTest {
         PodView view = view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:30Z','deletionGracePeriodSeconds':30},"
                 + "'spec':{'containers':[{},{'lifecycle':" + lifecycle + "}]}}");
 
-        assertThat(view.fate()).isEqualTo(new Fate.Deleted(Duration.ofSeconds(30), mayOverrun));
+        assertThat(view.terminationState()).isEqualTo(new TerminationState.Terminating(Duration.ofSeconds(30), mayOverrun));
     }
 
     @ParameterizedTest
@@ -98,7 +98,7 @@ class PodViewTest {
         PodView view = view("{'spec':{'restartPolicy':'" + policy + "'},'status':{'containerStatuses':["
                 + STATUSES.get(status) + "]}}");
 
-        assertThat(view.containers() == Containers.FINISHED).isEqualTo(haveFinished);
+        assertThat(view.containers() == ContainersPhase.FINISHED).isEqualTo(haveFinished);
     }
 
     @ParameterizedTest
@@ -108,26 +108,26 @@ class PodViewTest {
         "holdfast holdfast-wait migrate, true, ALLOWED",
         "holdfast holdfast-wait, '', BLOCKED"
     })
-    void creationDependsOnTheInitContainers(String names, String mayStart, PodView.Creation expected) {
+    void creationDependsOnTheInitContainers(String names, String mayStart, PodView.ContainerCreationGate expected) {
         String containers =
                 Stream.of(names.split(" ")).map("{'name':'%s'}"::formatted).collect(Collectors.joining(","));
 
         PodView view = view("{'metadata':{'annotations':{'holdfast.dev/may-start':'" + mayStart + "'}},"
                 + "'spec':{'initContainers':[" + containers + "]}}");
 
-        assertThat(view.creation()).isEqualTo(expected);
+        assertThat(view.creationGate()).isEqualTo(expected);
     }
 
     @Test
     void otherFates() {
         String disrupted = "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True'}]}}";
 
-        assertThat(view("{}").fate()).isEqualTo(new Fate.Stays());
-        assertThat(view(disrupted).fate()).isEqualTo(new Fate.Disrupted());
-        assertThat(view(disrupted.replace("True", "False")).fate()).isEqualTo(new Fate.Stays());
+        assertThat(view("{}").terminationState()).isEqualTo(new TerminationState.NotTerminating());
+        assertThat(view(disrupted).terminationState()).isEqualTo(new TerminationState.EvictionPending());
+        assertThat(view(disrupted.replace("True", "False")).terminationState()).isEqualTo(new TerminationState.NotTerminating());
         assertThat(view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:00Z','deletionGracePeriodSeconds':0}}")
-                        .fate())
-                .isEqualTo(new Fate.Gone());
+                        .terminationState())
+                .isEqualTo(new TerminationState.ForceDeleted());
     }
 
     @ParameterizedTest
@@ -136,7 +136,7 @@ class PodViewTest {
         PodView view = view("{'metadata':{'annotations':{'holdfast.dev/cannot-resume':'old'}},"
                 + "'spec':{'initContainers':[{'name':'holdfast','image':'" + image + "'}]}}");
 
-        assertThat(view.canResume()).isEqualTo(canResume);
+        assertThat(view.canResumeLeases()).isEqualTo(canResume);
     }
 
     @Test
@@ -145,7 +145,7 @@ class PodViewTest {
                 + "'status':{'initContainerStatuses':[{'name':'mesh'},{'name':'holdfast','restartCount':2}]}}");
 
         assertThat(view.sidecarImage()).isEqualTo("h");
-        assertThat(view.sidecarRestarts()).isEqualTo(2);
+        assertThat(view.sidecarRestartCount()).isEqualTo(2);
     }
 
     @Test
@@ -158,7 +158,7 @@ class PodViewTest {
 
         assertThat(List.of("holdfast", "proxy"))
                 .map(name ->
-                        Restarts.of(new JsonObject(pod.replace("NAME", name))).haveAllRestartedSince(acquired))
+                        ContainerRestarts.of(new JsonObject(pod.replace("NAME", name))).haveAllRestartedSince(acquired))
                 .containsExactly(true, false);
     }
 }

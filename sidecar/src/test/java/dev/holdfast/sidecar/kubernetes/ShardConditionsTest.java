@@ -10,7 +10,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Clock;
@@ -83,17 +83,17 @@ class ShardConditionsTest {
 
         ShownPod(Shards shards) {
             PodConditions conditions = new PodConditions(this::patch, new SystemEnvironment(), Clock.systemUTC());
-            conditions.keep(shards);
+            conditions.maintainCondition(shards);
             shards.start();
             conditions.start();
         }
 
-        private CompletableFuture<Answer> patch(JsonArray conditions, JsonObject changed) {
+        private CompletableFuture<PatchResult> patch(JsonArray conditions, JsonObject changed) {
             JsonObject json = conditions.getJsonObject(0);
             annotations = changed;
             condition = json.getString("status") + ' ' + json.getString("reason") + ' ' + json.getString("message");
-            return CompletableFuture.completedFuture(new Answer.Patched(
-                    new Application(false, false, false), PodView.of(new JsonObject(), Optional.empty())));
+            return CompletableFuture.completedFuture(new PatchResult.Patched(
+                    new ApplicationState(false, false, false), PodView.of(new JsonObject(), Optional.empty())));
         }
 
         void shows(String start) {

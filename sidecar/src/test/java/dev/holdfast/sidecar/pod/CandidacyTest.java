@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.Containers;
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -21,8 +21,8 @@ class CandidacyTest {
     private int offers;
     private final Candidacy candidacy = new Candidacy(time, pod, standings::add, () -> offers++);
 
-    private void show(Containers containers) {
-        pod.containers = containers;
+    private void show(ContainersPhase containersPhase) {
+        pod.containersPhase = containersPhase;
         pod.publishState();
     }
 
@@ -44,11 +44,11 @@ class CandidacyTest {
 
     @Test
     void applicationThatNeverCallsWorksOnceItRunsSteadilyAndThenTheReadsEnd() {
-        show(Containers.WAITING);
-        pod.containers = Containers.NEW;
+        show(ContainersPhase.WAITING);
+        pod.containersPhase = ContainersPhase.NEW;
         time.advance(ofSeconds(10));
         assertThat(standings).containsExactly(Standing.STARTING);
-        pod.containers = Containers.STEADY;
+        pod.containersPhase = ContainersPhase.STEADY;
         time.advance(ofMinutes(10));
 
         assertThat(standings).endsWith(Standing.WORKS);
@@ -57,7 +57,7 @@ class CandidacyTest {
 
     @Test
     void followerThatNeverStartsReadsItsPodTwiceAMinute() {
-        show(Containers.FAILING);
+        show(ContainersPhase.FAILING);
         time.advance(ofMinutes(1));
         pod.reads = 0;
         time.advance(ofMinutes(10));
@@ -69,7 +69,7 @@ class CandidacyTest {
 
     @Test
     void callsBetweenCrashesDoNotCountAsWork() {
-        show(Containers.FAILING);
+        show(ContainersPhase.FAILING);
         for (int crash = 0; crash < 5; crash++) {
             candidacy.onSignOfLife();
             time.advance(ofSeconds(20));
@@ -81,7 +81,7 @@ class CandidacyTest {
 
     @Test
     void applicationThatCallsForTenSecondsAfterAFailureWorksWithoutTheApiServer() {
-        show(Containers.FAILING);
+        show(ContainersPhase.FAILING);
         pod.isResponsive = false;
 
         callFor(10);
@@ -93,9 +93,9 @@ class CandidacyTest {
 
     @Test
     void failingHolderOffersItsLocksAtOnceAndThenEverySecond() {
-        show(Containers.STEADY);
+        show(ContainersPhase.STEADY);
         candidacy.onHeld(true);
-        show(Containers.FAILING);
+        show(ContainersPhase.FAILING);
         assertThat(offers).isOne();
         pod.isResponsive = false;
         time.advance(ofSeconds(5));
@@ -109,7 +109,7 @@ class CandidacyTest {
     @Test
     void holderWhoseContainersDoNotStartOffersItsLocksAfterTenSeconds() {
         candidacy.onHeld(true);
-        show(Containers.WAITING);
+        show(ContainersPhase.WAITING);
 
         time.advance(ofSeconds(9));
         assertThat(offers).isZero();
@@ -121,11 +121,11 @@ class CandidacyTest {
     @Test
     void holderOfANewWorkloadKeepsItsLocksWhileItsContainersAreNew() {
         candidacy.onHeld(true);
-        show(Containers.WAITING);
+        show(ContainersPhase.WAITING);
         time.advance(ofSeconds(5));
-        pod.containers = Containers.NEW;
+        pod.containersPhase = ContainersPhase.NEW;
         time.advance(ofSeconds(10));
-        pod.containers = Containers.STEADY;
+        pod.containersPhase = ContainersPhase.STEADY;
         time.advance(ofMinutes(1));
 
         assertThat(offers).isZero();
@@ -134,12 +134,12 @@ class CandidacyTest {
     @Test
     void oneCrashOfTheHoldersApplicationMovesNothing() {
         candidacy.onHeld(true);
-        show(Containers.STEADY);
+        show(ContainersPhase.STEADY);
         time.advance(ofMinutes(1));
 
-        show(Containers.WAITING);
+        show(ContainersPhase.WAITING);
         time.advance(ofSeconds(3));
-        show(Containers.NEW);
+        show(ContainersPhase.NEW);
 
         assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
         assertThat(offers).isZero();
@@ -148,7 +148,7 @@ class CandidacyTest {
     @Test
     void holderReadsItsPodOnceWhenItsApplicationFallsSilent() {
         candidacy.onHeld(true);
-        show(Containers.STEADY);
+        show(ContainersPhase.STEADY);
         callFor(60);
         time.advance(ofSeconds(7));
         assertThat(pod.reads).isZero();
@@ -161,9 +161,9 @@ class CandidacyTest {
     @Test
     void podThatEndsComesLastButKeepsItsLocks() {
         candidacy.onHeld(true);
-        pod.fate = new Fate.Deleted(ofSeconds(30), false);
+        pod.terminationState = new TerminationState.Terminating(ofSeconds(30), false);
 
-        show(Containers.FAILING);
+        show(ContainersPhase.FAILING);
         callFor(30);
 
         assertThat(standings).containsExactly(Standing.STARTING, Standing.LEAVING);

@@ -5,7 +5,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +28,7 @@ class PodEndTest {
 
     @Test
     void gracePeriodCountsFromTheHookAlsoIfTheApiServerAnswersLate() {
-        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.terminationState = new TerminationState.Terminating(GRACE, false);
         pod.isResponsive = false;
         end.onHook();
         time.advance(ofSeconds(7));
@@ -40,7 +40,7 @@ class PodEndTest {
 
     @Test
     void hookOfTheApplicationMayDelayTheKill() {
-        pod.fate = new Fate.Deleted(GRACE, true);
+        pod.terminationState = new TerminationState.Terminating(GRACE, true);
         end.onHook();
         time.advance(ofSeconds(1));
 
@@ -55,7 +55,7 @@ class PodEndTest {
     void callOfAStrangerChangesNothingAndDoesNotCountLater() {
         end.onHook();
         time.advance(ofSeconds(100));
-        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.terminationState = new TerminationState.Terminating(GRACE, false);
         pod.publishState();
         assertThat(kills).isEmpty();
 
@@ -73,7 +73,7 @@ class PodEndTest {
         }
         assertThat(pod.reads).as("in ten minutes").isLessThan(45);
 
-        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.terminationState = new TerminationState.Terminating(GRACE, false);
         end.onHook();
         time.advance(ofSeconds(17));
 
@@ -82,7 +82,7 @@ class PodEndTest {
 
     @Test
     void evictionWithoutAGracePeriodNamesNoTime() {
-        pod.fate = new Fate.Disrupted();
+        pod.terminationState = new TerminationState.EvictionPending();
         end.onHook();
         time.advance(GRACE);
 
@@ -95,7 +95,7 @@ class PodEndTest {
         assertThat(isOnlySidecarReplaced()).as("a Job may have finished").isFalse();
         pod.image = "sidecar:2";
         assertThat(isOnlySidecarReplaced()).isTrue();
-        pod.fate = new Fate.Deleted(GRACE, false);
+        pod.terminationState = new TerminationState.Terminating(GRACE, false);
         assertThat(isOnlySidecarReplaced()).isFalse();
     }
 

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.pod;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,7 +17,7 @@ class ReadinessWatchTest {
 
     private void start(boolean isExposed) {
         new ReadinessWatch(time, pod, now -> hasBeenReady = now, () -> isExposed && !hasBeenReady).start();
-        pod.containers = Containers.STEADY;
+        pod.containersPhase = ContainersPhase.STEADY;
         pod.publishState();
     }
 

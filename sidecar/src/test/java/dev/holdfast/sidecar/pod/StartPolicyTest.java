@@ -13,7 +13,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.time.Duration;
@@ -78,7 +78,7 @@ class StartPolicyTest {
         List<Standing> priorities = new ArrayList<>();
         StartPolicy.of(start, Map.of()).watch(time, pod, leaders, priorities::add, Optional.empty());
 
-        pod.containers = Containers.FAILING;
+        pod.containersPhase = ContainersPhase.FAILING;
         pod.publishState();
 
         assertThat(priorities.contains(Standing.FAILING)).isEqualTo(isLowered);

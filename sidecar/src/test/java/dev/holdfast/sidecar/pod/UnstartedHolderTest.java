@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.Containers;
-import dev.holdfast.sidecar.kubernetes.PodView.Creation;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
+import dev.holdfast.sidecar.kubernetes.PodView.ContainerCreationGate;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,13 +33,13 @@ class UnstartedHolderTest {
         boolean isHeld = true;
 
         Sidecar(int restarts) {
-            this(restarts, Creation.FOLLOWS_PROBE, false);
+            this(restarts, ContainerCreationGate.FOLLOWS_PROBE, false);
         }
 
-        Sidecar(int restarts, Creation creation, boolean startedBlocked) {
+        Sidecar(int restarts, ContainerCreationGate containerCreationGate, boolean startedBlocked) {
             holder = new UnstartedHolder(time, pod, this, state.resolve("unstarted"), startedBlocked);
-            pod.creation = creation;
-            pod.containers = Containers.FAILING;
+            pod.containerCreationGate = containerCreationGate;
+            pod.containersPhase = ContainersPhase.FAILING;
             pod.isCreated = false;
             pod.sidecarRestarts = restarts;
             pod.publishState();
@@ -125,43 +125,43 @@ class UnstartedHolderTest {
     }
 
     private Sidecar blockedAndAskedForRestart() {
-        Sidecar first = new Sidecar(0, Creation.ALLOWED, false);
+        Sidecar first = new Sidecar(0, ContainerCreationGate.ALLOWED, false);
         first.time.advance(ofMinutes(1));
         assertThat(first.holder.whyRestart()).isPresent();
-        assertThat(first.pod.creation).isEqualTo(Creation.BLOCKED);
+        assertThat(first.pod.containerCreationGate).isEqualTo(ContainerCreationGate.BLOCKED);
         return first;
     }
 
     @Test
     void startStaysBlockedUntilThePodHoldsItsLocksAgain() {
         blockedAndAskedForRestart();
-        Sidecar next = new Sidecar(1, Creation.BLOCKED, true);
+        Sidecar next = new Sidecar(1, ContainerCreationGate.BLOCKED, true);
         next.time.advance(ofSeconds(1));
         next.handOverBegun.complete(null);
         next.pod.publishState();
         next.time.advance(ofMinutes(1));
         assertThat(next.isHeld).isFalse();
-        assertThat(next.pod.creation).isEqualTo(Creation.BLOCKED);
+        assertThat(next.pod.containerCreationGate).isEqualTo(ContainerCreationGate.BLOCKED);
 
         next.isHeld = true;
         next.pod.publishState();
         next.time.advance(ofSeconds(1));
 
-        assertThat(next.pod.creation).isEqualTo(Creation.ALLOWED);
+        assertThat(next.pod.containerCreationGate).isEqualTo(ContainerCreationGate.ALLOWED);
     }
 
     /** The API server may have an annotation that the kubelet has not received. */
     @ParameterizedTest
     @CsvSource({"BLOCKED, false", "ALLOWED, true", "ALLOWED, false"})
-    void nextProcessKeepsTheLocksUnlessTheKubeletKnowsTheBlock(Creation creation, boolean startedBlocked) {
+    void nextProcessKeepsTheLocksUnlessTheKubeletKnowsTheBlock(ContainerCreationGate containerCreationGate, boolean startedBlocked) {
         blockedAndAskedForRestart();
-        Sidecar next = new Sidecar(1, creation, startedBlocked);
+        Sidecar next = new Sidecar(1, containerCreationGate, startedBlocked);
 
         next.time.advance(ofMinutes(1));
 
         assertThat(next.isHeld).isTrue();
         assertThat(next.holder.whyNotStart()).isEmpty();
-        assertThat(next.pod.creation).isEqualTo(Creation.ALLOWED);
+        assertThat(next.pod.containerCreationGate).isEqualTo(ContainerCreationGate.ALLOWED);
     }
 
     @Test
@@ -171,12 +171,12 @@ class UnstartedHolderTest {
         first.pod.isCreated = true;
         first.time.advance(ofSeconds(5));
 
-        assertThat(first.pod.creation).isEqualTo(Creation.ALLOWED);
+        assertThat(first.pod.containerCreationGate).isEqualTo(ContainerCreationGate.ALLOWED);
     }
 
     @Test
     void holderKeepsItsLocksIfNothingCanStopTheKubelet() {
-        Sidecar first = new Sidecar(0, Creation.UNSTOPPABLE, false);
+        Sidecar first = new Sidecar(0, ContainerCreationGate.UNSTOPPABLE, false);
 
         first.time.advance(ofMinutes(20));
 
@@ -196,7 +196,7 @@ class UnstartedHolderTest {
     @Test
     void slowPullIsNoFailure() {
         Sidecar first = new Sidecar(0);
-        first.pod.containers = Containers.WAITING;
+        first.pod.containersPhase = ContainersPhase.WAITING;
 
         first.time.advance(ofMinutes(20));
 

@@ -1,11 +1,11 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.sidecar.FakeTime;
-import dev.holdfast.sidecar.kubernetes.Containers;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
-import dev.holdfast.sidecar.kubernetes.PodView.Fate;
-import dev.holdfast.sidecar.kubernetes.Restarts;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
+import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,13 +20,13 @@ final class FakePod implements OwnPod {
 
     static final Duration RESPONSE_DELAY = Duration.ofMillis(10);
 
-    Containers containers = Containers.WAITING;
-    Fate fate = new Fate.Stays();
+    ContainersPhase containersPhase = ContainersPhase.WAITING;
+    TerminationState terminationState = new TerminationState.NotTerminating();
     String image = "sidecar:1";
     boolean isReady;
     boolean isCreated = true;
     int sidecarRestarts;
-    PodView.Creation creation = PodView.Creation.FOLLOWS_PROBE;
+    PodView.ContainerCreationGate containerCreationGate = PodView.ContainerCreationGate.FOLLOWS_PROBE;
     boolean isResponsive = true;
     int reads;
 
@@ -53,14 +53,14 @@ final class FakePod implements OwnPod {
     }
 
     @Override
-    public void allowStart(boolean isAllowed) {
-        creation = isAllowed ? PodView.Creation.ALLOWED : PodView.Creation.BLOCKED;
+    public void setStartAllowed(boolean isAllowed) {
+        containerCreationGate = isAllowed ? PodView.ContainerCreationGate.ALLOWED : PodView.ContainerCreationGate.BLOCKED;
     }
 
     /** Answers a patch of the conditions. */
     PodView publishState() {
         PodView view = new PodView(
-                containers, isReady, isCreated, fate, image, true, sidecarRestarts, Restarts.NONE, creation);
+                containersPhase, isReady, isCreated, terminationState, image, true, sidecarRestarts, ContainerRestarts.NONE, containerCreationGate);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Reads the state of the application from the container states that a kubelet writes. */
-class ApplicationTest {
+class ApplicationStateTest {
 
     private static final String RUNNING = "{\"running\":{\"startedAt\":\"2026-12-17T08:00:00Z\"}}";
     private static final String TERMINATED = "{\"terminated\":{\"exitCode\":0}}";
@@ -29,8 +29,8 @@ class ApplicationTest {
                 .put("status", new JsonObject().put("containerStatuses", containers));
     }
 
-    private static Application of(JsonObject pod) {
-        return Application.of(pod, Optional.empty());
+    private static ApplicationState of(JsonObject pod) {
+        return ApplicationState.of(pod, Optional.empty());
     }
 
     /** The kubelet stops the sidecar after the application, or kills both when the grace period ends. */
@@ -48,13 +48,13 @@ class ApplicationTest {
         JsonObject pod = pod(RUNNING);
         pod.getJsonObject("metadata").put("deletionTimestamp", deletion);
 
-        assertThat(Application.of(pod, Optional.of(date)).hasEnded()).isEqualTo(hasEnded);
+        assertThat(ApplicationState.of(pod, Optional.of(date)).hasEnded()).isEqualTo(hasEnded);
     }
 
     @Test
     void applicationStillRunsIfOnlyTheSidecarRestarts() {
-        assertThat(Application.of(pod(RUNNING, TERMINATED), Optional.of("Thu, 17 Dec 2026 08:00:02 GMT")))
-                .isEqualTo(new Application(false, false, false));
+        assertThat(ApplicationState.of(pod(RUNNING, TERMINATED), Optional.of("Thu, 17 Dec 2026 08:00:02 GMT")))
+                .isEqualTo(new ApplicationState(false, false, false));
     }
 
     @Test
@@ -64,7 +64,7 @@ class ApplicationTest {
 
     @Test
     void containersThatCrashOrCannotStartAreDown() {
-        assertThat(of(pod(waiting("CrashLoopBackOff"), TERMINATED))).isEqualTo(new Application(false, true, true));
+        assertThat(of(pod(waiting("CrashLoopBackOff"), TERMINATED))).isEqualTo(new ApplicationState(false, true, true));
         assertThat(of(pod(waiting("ImagePullBackOff"))).isDown()).isTrue();
         assertThat(of(pod(waiting("CrashLoopBackOff"), RUNNING)).isDown()).isFalse();
     }

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** The combined lifecycle phase of the application's containers, according to this pod's status. */
-public enum Containers {
+public enum ContainersPhase {
     /** Not all containers are running yet, or one is restarting. */
     WAITING,
     /**
@@ -15,7 +15,7 @@ public enum Containers {
      * restart.
      */
     NEW,
-    /** All containers have been running for at least {@link #PROOF}. */
+    /** All containers have been running for at least {@link #MIN_UPTIME}. */
     STEADY,
     /** No container is running, and one cannot start or has crashed repeatedly. */
     FAILING,
@@ -23,60 +23,60 @@ public enum Containers {
     FINISHED;
 
     /** How long a container must have been running to count as stable. */
-    public static final Duration PROOF = Duration.ofSeconds(10);
+    public static final Duration MIN_UPTIME = Duration.ofSeconds(10);
 
     /**
      * How long a container must run before the kubelet resets its restart backoff. If a restarted container exits
      * sooner, its next restart is delayed, although its status may show that only much later.
      */
-    private static final Duration BACK_OFF_ENDS = Duration.ofMinutes(10);
+    private static final Duration BACKOFF_RESET_UPTIME = Duration.ofMinutes(10);
 
     /**
      * Derives the phase from a pod object.
      *
      * @param now the API server's time; empty if it is unknown
      */
-    static Containers of(JsonObject pod, Optional<Instant> now) {
-        List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
-        String policy = JsonFields.at(pod, "spec").getString("restartPolicy", "Always");
-        if (!statuses.isEmpty() && statuses.stream().allMatch(status -> staysDown(status, policy))) {
+    static ContainersPhase of(JsonObject pod, Optional<Instant> now) {
+        List<JsonObject> statuses = JsonFields.objectList(pod, "status", "containerStatuses");
+        String policy = JsonFields.objectAt(pod, "spec").getString("restartPolicy", "Always");
+        if (!statuses.isEmpty() && statuses.stream().allMatch(status -> isTerminatedForGood(status, policy))) {
             return FINISHED;
         }
         List<JsonObject> running = statuses.stream()
-                .filter(status -> JsonFields.has(status, "state", "running"))
+                .filter(status -> JsonFields.hasField(status, "state", "running"))
                 .toList();
         if (running.isEmpty()) {
-            return statuses.stream().anyMatch(Containers::fails) ? FAILING : WAITING;
+            return statuses.stream().anyMatch(ContainersPhase::isFailing) ? FAILING : WAITING;
         }
-        if (!statuses.stream().allMatch(status -> running.contains(status) || hasFinished(status))) {
+        if (!statuses.stream().allMatch(status -> running.contains(status) || hasExitedSuccessfully(status))) {
             return WAITING;
         }
         boolean isNew = running.stream()
                 .anyMatch(status -> isShorterThan(
-                        PROOF, JsonFields.time(JsonFields.at(status, "state", "running"), "startedAt"), now));
+                        MIN_UPTIME, JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt"), now));
         return isNew ? NEW : STEADY;
     }
 
-    private static boolean fails(JsonObject status) {
-        JsonObject last = JsonFields.at(status, "state", "terminated");
+    private static boolean isFailing(JsonObject status) {
+        JsonObject last = JsonFields.objectAt(status, "state", "terminated");
         // The first crash does not count, because the kubelet then restarts the container immediately.
         return last.isEmpty()
-                ? Application.isDown(JsonFields.at(status, "state"))
+                ? ApplicationState.isDown(JsonFields.objectAt(status, "state"))
                 : status.getInteger("restartCount", 0) > 0
                         && isShorterThan(
-                                BACK_OFF_ENDS, JsonFields.time(last, "startedAt"), JsonFields.time(last, "finishedAt"));
+                                BACKOFF_RESET_UPTIME, JsonFields.timestamp(last, "startedAt"), JsonFields.timestamp(last, "finishedAt"));
     }
 
-    private static boolean staysDown(JsonObject status, String restartPolicy) {
+    private static boolean isTerminatedForGood(JsonObject status, String restartPolicy) {
         return switch (restartPolicy) {
-            case "Never" -> JsonFields.has(status, "state", "terminated");
-            case "OnFailure" -> hasFinished(status);
+            case "Never" -> JsonFields.hasField(status, "state", "terminated");
+            case "OnFailure" -> hasExitedSuccessfully(status);
             default -> false;
         };
     }
 
-    private static boolean hasFinished(JsonObject status) {
-        return JsonFields.at(status, "state", "terminated").getInteger("exitCode", 1) == 0;
+    private static boolean hasExitedSuccessfully(JsonObject status) {
+        return JsonFields.objectAt(status, "state", "terminated").getInteger("exitCode", 1) == 0;
     }
 
     private static boolean isShorterThan(Duration limit, Optional<Instant> from, Optional<Instant> until) {

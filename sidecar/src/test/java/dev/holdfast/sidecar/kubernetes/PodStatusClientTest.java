@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.redlock.redis.TestCertificates;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
-import dev.holdfast.sidecar.kubernetes.PodStatus.Answer;
+import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerConfig;
@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class PodStatusTest {
+class PodStatusClientTest {
 
     @ParameterizedTest
     @CsvSource(
@@ -54,8 +54,8 @@ class PodStatusTest {
                 "503 | [] | Failed",
             })
     void distinguishesADeletedPodFromTemporaryErrors(int status, String body, String expected) {
-        Answer answer = PodStatus.answer(status, Optional.empty(), Buffer.buffer(body));
-        assertThat(answer.getClass().getSimpleName()).isEqualTo(expected);
+        PatchResult patchResult = PodStatusClient.parseResponse(status, Optional.empty(), Buffer.buffer(body));
+        assertThat(patchResult.getClass().getSimpleName()).isEqualTo(expected);
     }
 
     /** The first server refuses X25519, as one in FIPS mode does. The second needs the curve of its certificate. */
@@ -77,10 +77,10 @@ class PodStatusTest {
                     .await()
                     .actualPort();
             Path token = Files.writeString(folder.resolve("token"), "token");
-            var status = new PodStatus(
+            var status = new PodStatusClient(
                     new Cluster.Pod("shop", "pod", "uid", "127.0.0.1", port, token, tls.certificate()), vertx);
 
-            assertThat(status.patch(new JsonArray(), new JsonObject()).get()).isInstanceOf(Answer.Patched.class);
+            assertThat(status.patch(new JsonArray(), new JsonObject()).get()).isInstanceOf(PatchResult.Patched.class);
         } finally {
             vertx.close().await();
         }
@@ -93,7 +93,7 @@ class PodStatusTest {
         try (ServerSocket silent = new ServerSocket(0, 5, InetAddress.ofLiteral("127.0.0.1"))) {
             Path token = Files.writeString(folder.resolve("token"), "token");
             Path authority = TestCertificates.make().certificate();
-            var status = new PodStatus(
+            var status = new PodStatusClient(
                     new Cluster.Pod("shop", "pod", "uid", "127.0.0.1", silent.getLocalPort(), token, authority), vertx);
 
             var answer = status.patch(new JsonArray(), new JsonObject());
@@ -101,7 +101,7 @@ class PodStatusTest {
                 first.getInputStream().readAllBytes();
             }
 
-            assertThat(answer.get()).isInstanceOf(Answer.Failed.class);
+            assertThat(answer.get()).isInstanceOf(PatchResult.Failed.class);
             silent.setSoTimeout(1000);
             assertThatThrownBy(silent::accept).isInstanceOf(SocketTimeoutException.class);
         } finally {
@@ -129,12 +129,12 @@ class PodStatusTest {
                     .actualPort();
             Path token = Files.writeString(folder.resolve("token"), "token");
             var status =
-                    new PodStatus(new Cluster.Pod("shop", "pod", "uid", host, port, token, tls.certificate()), vertx);
+                    new PodStatusClient(new Cluster.Pod("shop", "pod", "uid", host, port, token, tls.certificate()), vertx);
 
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThat(status.patch(new JsonArray(), new JsonObject())
                                     .get())
-                            .isInstanceOf(Answer.Patched.class));
+                            .isInstanceOf(PatchResult.Patched.class));
         } finally {
             vertx.close().await();
         }

@@ -30,24 +30,24 @@ import org.jspecify.annotations.Nullable;
  * A minimal API server client that patches this pod's status. It needs only the verb {@code patch} on
  * {@code pods/status}. The pod's uid is a precondition, so a patch never changes a later pod with the same name.
  */
-final class PodStatus {
+final class PodStatusClient {
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The size of the connection pool. Only one connection is in use at a time, but others may hang while connecting or
      * closing.
      */
-    private static final int CONNECTIONS = 3;
+    private static final int MAX_CONNECTIONS = 3;
 
     /** How often Vert.x evicts pooled connections that have been idle for a minute. */
-    private static final Duration CLOSE_UNUSED = Duration.ofSeconds(10);
+    private static final Duration POOL_CLEANUP_INTERVAL = Duration.ofSeconds(10);
 
     /**
      * The length to which the API server's error message is truncated. It is long enough to include an admission
      * policy's denial after the longest possible pod name.
      */
-    private static final int LONGEST_REASON = 600;
+    private static final int MAX_REASON_CHARS = 600;
 
     private final Cluster.Pod pod;
     private final Vertx vertx;
@@ -62,7 +62,7 @@ final class PodStatus {
      */
     private boolean offersOnlyX25519 = true;
 
-    PodStatus(Cluster.Pod pod, Vertx vertx) {
+    PodStatusClient(Cluster.Pod pod, Vertx vertx) {
         this.pod = pod;
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
@@ -72,11 +72,11 @@ final class PodStatus {
                         // Run TLS handshakes off the event loop. They are CPU-intensive, and a new leader starts one
                         // just when its application sends requests.
                         .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
-                        .setConnectTimeout((int) TIMEOUT.toMillis()),
-                new PoolOptions().setHttp1MaxSize(CONNECTIONS).setCleanerPeriod((int) CLOSE_UNUSED.toMillis()));
+                        .setConnectTimeout((int) REQUEST_TIMEOUT.toMillis()),
+                new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int) POOL_CLEANUP_INTERVAL.toMillis()));
         this.options = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
-                .setHost(inAuthority(pod.apiHost()))
+                .setHost(bracketIfIpv6(pod.apiHost()))
                 .setPort(pod.apiPort())
                 .setURI("/api/v1/namespaces/" + pod.namespace() + "/pods/" + pod.name()
                         + "/status?fieldManager=holdfast-sidecar")
@@ -86,7 +86,7 @@ final class PodStatus {
     }
 
     /** Puts an IPv6 address in brackets. The kubelet provides it without them, which Vert.x rejects. */
-    private static String inAuthority(String host) {
+    private static String bracketIfIpv6(String host) {
         return host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host;
     }
 
@@ -98,24 +98,24 @@ final class PodStatus {
      * @return completes within five seconds and never exceptionally, but not at all if the process is exiting. Complete
      *     it earlier to abandon the request
      */
-    CompletableFuture<Answer> patch(JsonArray conditions, JsonObject annotations) {
+    CompletableFuture<PatchResult> patch(JsonArray conditions, JsonObject annotations) {
         JsonObject metadata = new JsonObject().put("uid", pod.uid());
         Buffer body = new JsonObject()
                 .put("metadata", annotations.isEmpty() ? metadata : metadata.put("annotations", annotations))
                 .put("status", conditions.isEmpty() ? new JsonObject() : new JsonObject().put("conditions", conditions))
                 .toBuffer();
-        CompletableFuture<Answer> answer = new CompletableFuture<>();
+        CompletableFuture<PatchResult> answer = new CompletableFuture<>();
         try {
             context.runOnContext(_ -> {
                 long timer = vertx.setTimer(
-                        TIMEOUT.toMillis(),
-                        _ -> answer.complete(new Answer.Failed(
-                                Answer.NONE, "no answer within " + TIMEOUT.toSeconds() + " s", true)));
+                        REQUEST_TIMEOUT.toMillis(),
+                        _ -> answer.complete(new PatchResult.Failed(
+                                PatchResult.NO_HTTP_STATUS, "no answer within " + REQUEST_TIMEOUT.toSeconds() + " s", true)));
                 answer.thenRun(() -> vertx.cancelTimer(timer));
-                open().recover(this::openWithAllGroups)
+                openRequest().recover(this::retryWithAllKeyExchangeGroups)
                         .onSuccess(request -> send(request, body, answer))
                         .onFailure(
-                                failure -> answer.complete(new Answer.Failed(Answer.NONE, describe(failure), false)));
+                                failure -> answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), false)));
             });
         } catch (RejectedExecutionException _) {
             // The event loop has shut down, because the process is exiting. The future stays incomplete, so no further
@@ -128,8 +128,8 @@ final class PodStatus {
      * Opens an authenticated request. The mounted token and CA are read each time, because the token rotates about
      * every hour, and the CA may change too.
      */
-    private Future<HttpClientRequest> open() {
-        return Future.join(read(pod.tokenFile()), read(pod.caFile())).compose(files -> {
+    private Future<HttpClientRequest> openRequest() {
+        return Future.join(readFile(pod.tokenFile()), readFile(pod.caFile())).compose(files -> {
             Buffer token = files.resultAt(0);
             Buffer authority = files.resultAt(1);
             ClientSSLOptions tls = new ClientSSLOptions()
@@ -148,35 +148,35 @@ final class PodStatus {
      * Retries a failed TLS handshake with all key exchange groups, because an API server in FIPS mode rejects X25519. A
      * timeout causes no such retry, so that a slow server does not make a busy sidecar compute the P-256 key.
      */
-    private Future<HttpClientRequest> openWithAllGroups(Throwable failure) {
+    private Future<HttpClientRequest> retryWithAllKeyExchangeGroups(Throwable failure) {
         if (!offersOnlyX25519 || !(failure instanceof SSLException) || isTimeout(failure)) {
             return Future.failedFuture(failure);
         }
         offersOnlyX25519 = false;
-        return open();
+        return openRequest();
     }
 
     private static boolean isTimeout(@Nullable Throwable failure) {
         return failure != null && (failure instanceof SslHandshakeTimeoutException || isTimeout(failure.getCause()));
     }
 
-    private Future<Buffer> read(Path file) {
+    private Future<Buffer> readFile(Path file) {
         return vertx.fileSystem().readFile(file.toString());
     }
 
-    private static void send(HttpClientRequest request, Buffer body, CompletableFuture<Answer> answer) {
+    private static void send(HttpClientRequest request, Buffer body, CompletableFuture<PatchResult> answer) {
         // The result already reports the failure. Without this handler, Vert.x would log it too.
         request.exceptionHandler(_ -> {});
         if (answer.isDone()) {
             request.reset();
             return;
         }
-        Future<Answer> received = request.send(body)
+        Future<PatchResult> received = request.send(body)
                 .compose(response -> response.body()
                         .map(text ->
-                                answer(response.statusCode(), Optional.ofNullable(response.getHeader("Date")), text)));
+                                parseResponse(response.statusCode(), Optional.ofNullable(response.getHeader("Date")), text)));
         received.onSuccess(answer::complete)
-                .onFailure(failure -> answer.complete(new Answer.Failed(Answer.NONE, describe(failure), true)));
+                .onFailure(failure -> answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), true)));
         answer.thenRun(() -> {
             if (!received.isComplete()) {
                 request.reset();
@@ -192,13 +192,13 @@ final class PodStatus {
     }
 
     /** Converts the API server's response to a patch result. {@code date} is the response's {@code Date} header. */
-    static Answer answer(int status, Optional<String> date, Buffer body) {
-        JsonObject json = json(body);
+    static PatchResult parseResponse(int status, Optional<String> date, Buffer body) {
+        JsonObject json = parseJsonOrEmpty(body);
         if (status == 200) {
-            return new Answer.Patched(Application.of(json, date), PodView.of(json, date));
+            return new PatchResult.Patched(ApplicationState.of(json, date), PodView.of(json, date));
         }
         String message = json.getString("message", "");
-        String reason = message.substring(0, Math.min(message.length(), LONGEST_REASON));
+        String reason = message.substring(0, Math.min(message.length(), MAX_REASON_CHARS));
         boolean isGone = switch (status) {
             // A proxy in front of the API server may also return 404, but without this reason.
             case 404 -> "NotFound".equals(json.getString("reason"));
@@ -208,10 +208,10 @@ final class PodStatus {
             case 422 -> message.contains("metadata.uid");
             default -> false;
         };
-        return isGone ? new Answer.PodGone(status, reason) : new Answer.Failed(status, reason, false);
+        return isGone ? new PatchResult.PodGone(status, reason) : new PatchResult.Failed(status, reason, false);
     }
 
-    private static JsonObject json(Buffer body) {
+    private static JsonObject parseJsonOrEmpty(Buffer body) {
         try {
             return body.length() == 0 ? new JsonObject() : body.toJsonObject();
         } catch (DecodeException | ClassCastException _) {
@@ -220,28 +220,28 @@ final class PodStatus {
     }
 
     /** The result of one request to patch the pod's status. */
-    sealed interface Answer {
+    sealed interface PatchResult {
 
         /** The placeholder for the HTTP status of a request that got no response. */
-        int NONE = 0;
+        int NO_HTTP_STATUS = 0;
 
         /** The API server has applied the patch. */
-        record Patched(Application application, PodView pod) implements Answer {}
+        record Patched(ApplicationState application, PodView pod) implements PatchResult {}
 
         /**
          * The API server rejected the patch, or did not respond.
          *
-         * @param mayHaveChanged whether the API server may have applied the patch, or may still apply it
+         * @param mayHaveBeenApplied whether the API server may have applied the patch, or may still apply it
          */
-        record Failed(int status, String reason, boolean mayHaveChanged) implements Answer {}
+        record Failed(int status, String reason, boolean mayHaveBeenApplied) implements PatchResult {}
 
         /**
          * The sidecar stopped waiting for the response. The API server may have applied the patch, or may still apply
          * it.
          */
-        record Abandoned() implements Answer {}
+        record Abandoned() implements PatchResult {}
 
         /** The pod no longer exists, although another pod may now have its name. */
-        record PodGone(int status, String reason) implements Answer {}
+        record PodGone(int status, String reason) implements PatchResult {}
     }
 }
