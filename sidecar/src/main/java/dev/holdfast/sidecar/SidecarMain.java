@@ -126,17 +126,17 @@ public final class SidecarMain {
         this.savedState = new SavedState(config, Clock.systemUTC());
         this.podConditions = createPodConditions(config.cluster());
         this.cpuWatch = new CpuWatch(environment, this::onCpuStarvationChanged);
-        metrics.addStarvation(cpuWatch::starvedSeconds);
-        this.leases = new Leases(environment, Clock.systemUTC(), metrics::ended);
+        metrics.registerCpuStarvationCounter(cpuWatch::starvedSeconds);
+        this.leases = new Leases(environment, Clock.systemUTC(), metrics::recordKeyEnded);
         this.locks = new ServedLocks(config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
         podConditions.ifPresent(maintained -> {
-            metrics.addPodConditionFailures(maintained::failedRequestCount);
+            metrics.registerPodConditionFailuresCounter(maintained::failedRequestCount);
             maintained.watchApplication(() -> !leases.held().isEmpty(), this::onApplicationRunningChanged);
         });
         OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
         OrphanedKeys orphans = new OrphanedKeys(leases, Clock.systemUTC());
         pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
-        metrics.addOrphanedKeys(
+        metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.podTermination = new PodEnd(environment, pod, this::onKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
@@ -281,7 +281,7 @@ public final class SidecarMain {
 
     private Redlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
-            RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
+            RedlockObserver observer = metrics.createObserver(set.name(), set.nodes().size());
             Redlock opened = ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
             savedState.keep(opened, set.uid());
             apiListening.thenRun(opened::start);

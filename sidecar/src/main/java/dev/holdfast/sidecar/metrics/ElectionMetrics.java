@@ -13,15 +13,15 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Metrics of this pod's state in each election, and of the election's events. */
 final class ElectionMetrics {
 
-    private static final String NO_REASON = "";
-    private static final List<String> STATES = List.of("Starting", "Leading", "Following", "NoQuorum", "Stopping");
-    private static final List<String> EVENTS = List.of(
+    private static final String EMPTY_REASON_LABEL = "";
+    private static final List<String> STATE_LABELS = List.of("Starting", "Leading", "Following", "NoQuorum", "Stopping");
+    private static final List<String> EVENT_LABELS = List.of(
             "acquired", "at-risk", "recovered", "handing-over", "holder-changed", "no-quorum", "quorum-regained");
 
     private final List<Election> elections = new CopyOnWriteArrayList<>();
     private final Counter transitions;
 
-    ElectionMetrics(Registry registry) {
+    ElectionMetrics(MetricRegistry registry) {
         registry.gauge(
                 "holdfast_lock_held",
                 "Whether this pod holds the lock now: 1 or 0",
@@ -34,7 +34,7 @@ final class ElectionMetrics {
                 "holdfast_lock_held_elsewhere",
                 "Whether this pod follows a holder in another cluster: 1 or 0",
                 callback -> elections.forEach(election -> election.cluster()
-                        .ifPresent(own -> callback.call(isElsewhere(election, own) ? 1 : 0, election.lock()))),
+                        .ifPresent(ownCluster -> callback.call(isHeldInOtherCluster(election, ownCluster) ? 1 : 0, election.lock()))),
                 "lock");
         registry.gauge(
                 "holdfast_lock_holders",
@@ -51,14 +51,14 @@ final class ElectionMetrics {
                 "holdfast_lock_valid_seconds",
                 "How long this pod holds the lock if it is not renewed any more",
                 callback ->
-                        elections.forEach(election -> callback.call(validFor(election.leadership()), election.lock())),
+                        elections.forEach(election -> callback.call(validitySeconds(election.leadership()), election.lock())),
                 "lock");
         registry.gauge(
                 "holdfast_lock_state",
                 "The state of this pod: 1 for the current one, 0 for the others",
                 callback -> elections.forEach(election -> {
-                    String now = name(election.leadership());
-                    STATES.forEach(state -> callback.call(state.equals(now) ? 1 : 0, election.lock(), state));
+                    String current = labelOf(election.leadership());
+                    STATE_LABELS.forEach(state -> callback.call(state.equals(current) ? 1 : 0, election.lock(), state));
                 }),
                 "lock",
                 "state");
@@ -72,8 +72,8 @@ final class ElectionMetrics {
 
     void add(Election election) {
         elections.add(election);
-        addTransitions(election.lock());
-        election.observe(event -> count(election.lock(), event));
+        initTransitionCounters(election.lock());
+        election.observe(event -> countTransition(election.lock(), event));
     }
 
     /**
@@ -81,46 +81,46 @@ final class ElectionMetrics {
      * Leader locks.
      */
     void add(Shards shards) {
-        addTransitions(shards.lock());
+        initTransitionCounters(shards.lock());
         shards.forEachElection((election, shard) -> election.observe(event -> {
             // Every shard reports the same quorum change, so count it only for shard 0.
             if (shard == 0
                     || !(event instanceof ElectionEvent.NoQuorum || event instanceof ElectionEvent.QuorumRegained)) {
-                count(shards.lock(), event);
+                countTransition(shards.lock(), event);
             }
         }));
     }
 
-    private void addTransitions(String lock) {
-        EVENTS.forEach(event -> transitions.initLabelValues(lock, event, NO_REASON));
+    private void initTransitionCounters(String lock) {
+        EVENT_LABELS.forEach(event -> transitions.initLabelValues(lock, event, EMPTY_REASON_LABEL));
         for (ElectionEvent.Reason reason : ElectionEvent.Reason.values()) {
-            transitions.initLabelValues(lock, "lost", name(reason));
+            transitions.initLabelValues(lock, "lost", labelOf(reason));
         }
     }
 
-    private void count(String lock, ElectionEvent event) {
-        String reason = event instanceof ElectionEvent.Lost lost ? name(lost.reason()) : NO_REASON;
-        transitions.labelValues(lock, name(event), reason).inc();
+    private void countTransition(String lock, ElectionEvent event) {
+        String reason = event instanceof ElectionEvent.Lost lost ? labelOf(lost.reason()) : EMPTY_REASON_LABEL;
+        transitions.labelValues(lock, labelOf(event), reason).inc();
     }
 
     /**
      * Whether this pod follows a holder in another cluster. A pod that has no quorum or does not campaign never counts,
      * because the last holder that it saw may be long gone.
      */
-    private static boolean isElsewhere(Election election, String own) {
+    private static boolean isHeldInOtherCluster(Election election, String ownCluster) {
         return election.leadership() instanceof Leadership.Following(var holder)
                 && !election.isTakeable()
-                && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(own))
+                && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(ownCluster))
                         .isPresent();
     }
 
-    private static double validFor(Leadership leadership) {
+    private static double validitySeconds(Leadership leadership) {
         return leadership instanceof Leadership.Leading leading
                 ? leading.validFor().toNanos() / 1e9
                 : 0;
     }
 
-    private static String name(Leadership leadership) {
+    private static String labelOf(Leadership leadership) {
         return switch (leadership) {
             case Leadership.Starting _ -> "Starting";
             case Leadership.Leading _ -> "Leading";
@@ -130,7 +130,7 @@ final class ElectionMetrics {
         };
     }
 
-    private static String name(ElectionEvent event) {
+    private static String labelOf(ElectionEvent event) {
         return switch (event) {
             case ElectionEvent.Acquired _ -> "acquired";
             case ElectionEvent.AtRisk _ -> "at-risk";
@@ -143,7 +143,7 @@ final class ElectionMetrics {
         };
     }
 
-    private static String name(ElectionEvent.Reason reason) {
+    private static String labelOf(ElectionEvent.Reason reason) {
         return reason.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

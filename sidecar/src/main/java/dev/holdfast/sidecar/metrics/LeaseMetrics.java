@@ -19,135 +19,135 @@ import java.util.stream.Stream;
  */
 final class LeaseMetrics {
 
-    private static final double NANOS = 1e9;
+    private static final double NANOS_PER_SECOND = 1e9;
 
     // Histogram buckets, in seconds. There are few, because each bucket is a time series.
 
     /** Buckets for Redis latency, ranging from a round trip on one host to the longest request timeout. */
-    private static final double[] ROUND_TRIPS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
+    private static final double[] ROUND_TRIP_BUCKETS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
 
-    private static final double[] HANDOVERS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
+    private static final double[] HANDOVER_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
 
     /** Buckets for acquisition time, ranging from a free lock to waiting an hour for another holder. */
-    private static final double[] WAITS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
+    private static final double[] WAIT_BUCKETS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
 
     /** Buckets for hold time, ranging from a short critical section to a leader that holds the lock for a week. */
-    private static final double[] HOLDS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
+    private static final double[] HOLD_BUCKETS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
 
     private final Gauge waiters;
     private final Counter acquisitions;
-    private final Histogram waits;
-    private final Histogram handovers;
+    private final Histogram waitDurations;
+    private final Histogram handoverDurations;
     private final Counter renewals;
     private final Histogram renewalLatencies;
-    private final Counter endings;
-    private final Counter resumptions;
-    private final Histogram holds;
-    private final Counter answers;
-    private final Histogram roundTrips;
+    private final Counter endedLeases;
+    private final Counter resumedLeases;
+    private final Histogram holdDurations;
+    private final Counter nodeResponses;
+    private final Histogram nodeRoundTripTimes;
 
-    LeaseMetrics(Registry registry) {
+    LeaseMetrics(MetricRegistry registry) {
         waiters = registry.gauge(
                 "holdfast_lock_waiters", "Places of this pod in the queues for the lock, one for each slot", "lock");
         acquisitions = registry.counter(
                 "holdfast_lock_acquisitions_total", "Ended acquisitions, by outcome", "lock", "outcome");
-        waits = registry.histogram(
+        waitDurations = registry.histogram(
                 "holdfast_lock_wait_duration_seconds",
                 "How long successful acquisitions took, including all waiting",
-                WAITS,
+                WAIT_BUCKETS,
                 "lock");
-        handovers = registry.histogram(
+        handoverDurations = registry.histogram(
                 "holdfast_lock_handover_duration_seconds",
                 "Time from when a waiter observes the release until it holds the lock",
-                HANDOVERS,
+                HANDOVER_BUCKETS,
                 "lock");
         renewals = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
         renewalLatencies = registry.histogram(
                 "holdfast_lock_renewal_duration_seconds",
                 "How long a quorum of Redis nodes took to renew a lease",
-                ROUND_TRIPS,
+                ROUND_TRIP_BUCKETS,
                 "lock");
-        endings = registry.counter("holdfast_lock_leases_ended_total", "Ended leases, by reason", "lock", "reason");
-        resumptions = registry.counter(
+        endedLeases = registry.counter("holdfast_lock_leases_ended_total", "Ended leases, by reason", "lock", "reason");
+        resumedLeases = registry.counter(
                 "holdfast_lock_leases_resumed_total", "Leases of an earlier process that this one resumed", "lock");
-        holds = registry.histogram(
-                "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLDS, "lock");
-        answers = registry.counter(
+        holdDurations = registry.histogram(
+                "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLD_BUCKETS, "lock");
+        nodeResponses = registry.counter(
                 "holdfast_node_answers_total",
                 "Answers of Redis nodes to this pod's requests; unreachable: an error, or no answer in time",
                 "node_set",
                 "node",
                 "answer");
-        roundTrips = registry.histogram(
+        nodeRoundTripTimes = registry.histogram(
                 "holdfast_node_round_trip_seconds",
                 "How long Redis nodes took to renew leases and to report their status",
-                ROUND_TRIPS,
+                ROUND_TRIP_BUCKETS,
                 "node_set",
                 "node");
     }
 
     /** Creates a lock's series with the value 0, so that they exist before the first event. */
-    void add(String lock) {
+    void initLockSeries(String lock) {
         waiters.initLabelValues(lock);
-        resumptions.initLabelValues(lock);
-        List.of(waits, handovers, renewalLatencies, holds).forEach(times -> times.initLabelValues(lock));
+        resumedLeases.initLabelValues(lock);
+        List.of(waitDurations, handoverDurations, renewalLatencies, holdDurations).forEach(times -> times.initLabelValues(lock));
         List.of("acquired", "held", "contended", "no-quorum", "cancelled")
                 .forEach(outcome -> acquisitions.initLabelValues(lock, outcome));
         List.of("renewed", "missed", "lost").forEach(outcome -> renewals.initLabelValues(lock, outcome));
-        List.of("released", "lost", "max-hold").forEach(reason -> endings.initLabelValues(lock, reason));
+        List.of("released", "lost", "max-hold").forEach(reason -> endedLeases.initLabelValues(lock, reason));
     }
 
     /** Creates the series that only a Mutex lock has. */
-    void addKeys(String lock) {
-        Stream.of(KeyLease.Ending.values()).forEach(why -> endings.initLabelValues(lock, why.reason()));
+    void initMutexSeries(String lock) {
+        Stream.of(KeyLease.Ending.values()).forEach(why -> endedLeases.initLabelValues(lock, why.reason()));
     }
 
-    void ended(KeyLease key, KeyLease.Ending why) {
-        endings.labelValues(key.lock(), why.reason()).inc();
+    void recordKeyEnded(KeyLease key, KeyLease.Ending why) {
+        endedLeases.labelValues(key.lock(), why.reason()).inc();
     }
 
-    void resumed(String lock, long leases) {
-        resumptions.labelValues(lock(lock)).inc(leases);
+    void recordResumed(String lock, long leases) {
+        resumedLeases.labelValues(baseLockName(lock)).inc(leases);
     }
 
     /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
-    RedlockObserver observer(String nodeSet, int size) {
-        for (int slot = 0; slot < size; slot++) {
-            String node = Integer.toString(slot);
-            roundTrips.initLabelValues(nodeSet, node);
+    RedlockObserver createObserver(String nodeSet, int size) {
+        for (int nodeIndex = 0; nodeIndex < size; nodeIndex++) {
+            String node = Integer.toString(nodeIndex);
+            nodeRoundTripTimes.initLabelValues(nodeSet, node);
             List.of("granted", "held", "outdated", "no-vote", "unreachable", "read")
-                    .forEach(answer -> answers.initLabelValues(nodeSet, node, answer));
+                    .forEach(answer -> nodeResponses.initLabelValues(nodeSet, node, answer));
         }
-        return new OfNodeSet(nodeSet);
+        return new NodeSetObserver(nodeSet);
     }
 
     /** Extracts the lock's name from a name in Redis, which may be followed by a key or a shard number. */
-    private static String lock(String name) {
+    private static String baseLockName(String name) {
         int slash = name.indexOf('/');
         int end = slash < 0 ? name.indexOf('#') : slash;
         return end < 0 ? name : name.substring(0, end);
     }
 
-    private final class OfNodeSet implements RedlockObserver {
+    private final class NodeSetObserver implements RedlockObserver {
         private final String nodeSet;
 
-        OfNodeSet(String nodeSet) {
+        NodeSetObserver(String nodeSet) {
             this.nodeSet = nodeSet;
         }
 
         @Override
         public void joinedQueue(String name) {
-            waiters.labelValues(lock(name)).inc();
+            waiters.labelValues(baseLockName(name)).inc();
         }
 
         @Override
         public void leftQueue(String name) {
-            waiters.labelValues(lock(name)).dec();
+            waiters.labelValues(baseLockName(name)).dec();
         }
 
         @Override
-        public void contended(String name, Acquisition result, long took) {
-            String lock = lock(name);
+        public void contended(String name, Acquisition result, long durationNanos) {
+            String lock = baseLockName(name);
             String outcome = switch (result) {
                 case Acquisition.Acquired _ -> "acquired";
                 case Acquisition.HeldByAnother _, Acquisition.Kept _ -> "held";
@@ -157,18 +157,18 @@ final class LeaseMetrics {
             };
             acquisitions.labelValues(lock, outcome).inc();
             if (result instanceof Acquisition.Acquired) {
-                waits.labelValues(lock).observe(took / NANOS);
+                waitDurations.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
 
         @Override
-        public void handedOver(String name, long took) {
-            handovers.labelValues(lock(name)).observe(took / NANOS);
+        public void handedOver(String name, long durationNanos) {
+            handoverDurations.labelValues(baseLockName(name)).observe(durationNanos / NANOS_PER_SECOND);
         }
 
         @Override
-        public void renewed(String name, Renewal result, long took) {
-            String lock = lock(name);
+        public void renewed(String name, Renewal result, long durationNanos) {
+            String lock = baseLockName(name);
             String outcome = switch (result) {
                 case Renewal.Renewed _ -> "renewed";
                 case Renewal.Missed _ -> "missed";
@@ -176,13 +176,13 @@ final class LeaseMetrics {
             };
             renewals.labelValues(lock, outcome).inc();
             if (result instanceof Renewal.Renewed) {
-                renewalLatencies.labelValues(lock).observe(took / NANOS);
+                renewalLatencies.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
 
         @Override
-        public void ended(String name, Ending ending, long held) {
-            String lock = lock(name);
+        public void ended(String name, Ending ending, long heldNanos) {
+            String lock = baseLockName(name);
             // Skip keys. Only the sidecar knows why it released a key, so it counts their end reasons separately.
             if (name.indexOf('/') < 0) {
                 String reason = switch (ending) {
@@ -190,14 +190,14 @@ final class LeaseMetrics {
                     case LOST -> "lost";
                     case OVERDUE -> "max-hold";
                 };
-                endings.labelValues(lock, reason).inc();
+                endedLeases.labelValues(lock, reason).inc();
             }
-            holds.labelValues(lock).observe(held / NANOS);
+            holdDurations.labelValues(lock).observe(heldNanos / NANOS_PER_SECOND);
         }
 
         @Override
-        public void answered(int slot, Request request, Reply reply, long took) {
-            String node = Integer.toString(slot);
+        public void answered(int nodeIndex, Request request, Reply reply, long durationNanos) {
+            String node = Integer.toString(nodeIndex);
             String answer = switch (reply) {
                 case Reply.Granted _, Reply.Listed _, Reply.Done _ -> "granted";
                 case Reply.Held _ -> "held";
@@ -206,10 +206,10 @@ final class LeaseMetrics {
                 case Reply.Unreachable _ -> "unreachable";
                 case Reply.Observed _, Reply.Admitted _ -> "read";
             };
-            answers.labelValues(nodeSet, node, answer).inc();
+            nodeResponses.labelValues(nodeSet, node, answer).inc();
             boolean isRegular = request instanceof Request.Renew || request instanceof Request.Status;
             if (isRegular && !(reply instanceof Reply.Unreachable)) {
-                roundTrips.labelValues(nodeSet, node).observe(took / NANOS);
+                nodeRoundTripTimes.labelValues(nodeSet, node).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
     }

@@ -17,14 +17,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 final class ShardMetrics {
 
-    private static final List<String> STATES =
+    private static final List<String> STATE_LABELS =
             List.of("Absent", "Joining", "TakesPart", "OtherShardCount", "NoQuorum", "Suspended");
 
     private final List<Shards> locks = new CopyOnWriteArrayList<>();
     private final Counter acquisitions;
     private final Counter abandonments;
 
-    ShardMetrics(Registry registry) {
+    ShardMetrics(MetricRegistry registry) {
         registry.gauge(
                 "holdfast_lock_shards",
                 "Into how many shards this pod divides the lock",
@@ -34,8 +34,8 @@ final class ShardMetrics {
                 "holdfast_lock_participation",
                 "Whether this pod takes part in the shards: 1 for the current state, 0 for the others",
                 callback -> locks.forEach(lock -> {
-                    String now = state(lock);
-                    STATES.forEach(state -> callback.call(state.equals(now) ? 1 : 0, lock.lock(), state));
+                    String current = stateLabel(lock);
+                    STATE_LABELS.forEach(state -> callback.call(state.equals(current) ? 1 : 0, lock.lock(), state));
                 }),
                 "lock",
                 "state");
@@ -76,7 +76,7 @@ final class ShardMetrics {
         });
     }
 
-    private static String state(Shards lock) {
+    private static String stateLabel(Shards lock) {
         if (lock.isSuspended()) {
             return "Suspended";
         }

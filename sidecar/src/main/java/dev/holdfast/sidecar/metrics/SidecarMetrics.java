@@ -18,16 +18,16 @@ import java.util.function.ToLongFunction;
 /** The metrics of this process. They contain neither fencing tokens nor keys of Mutex locks. Thread-safe. */
 public final class SidecarMetrics {
 
-    private static final Map<NodeStatus.State, String> NODE_STATES = Map.of(
+    private static final Map<NodeStatus.State, String> NODE_STATE_LABELS = Map.of(
             NodeStatus.State.VOTING, "Voting",
             NodeStatus.State.QUARANTINED, "Quarantined",
             NodeStatus.State.UNREACHABLE, "Unreachable");
 
-    private final Registry registry;
-    private final LeaseMetrics leases;
-    private final ElectionMetrics elections;
-    private final ShardMetrics shards;
-    private final Map<String, Redlock> nodeSets = new ConcurrentHashMap<>();
+    private final MetricRegistry registry;
+    private final LeaseMetrics leaseMetrics;
+    private final ElectionMetrics electionMetrics;
+    private final ShardMetrics shardMetrics;
+    private final Map<String, Redlock> enginesByNodeSetName = new ConcurrentHashMap<>();
 
     /**
      * Registers the metrics of the process and the Redis nodes.
@@ -36,10 +36,10 @@ public final class SidecarMetrics {
      *     distinguishes the pod from pods with the same name in other clusters
      */
     public SidecarMetrics(Optional<String> cluster) {
-        this.registry = new Registry(cluster);
-        this.leases = new LeaseMetrics(registry);
-        this.elections = new ElectionMetrics(registry);
-        this.shards = new ShardMetrics(registry);
+        this.registry = new MetricRegistry(cluster);
+        this.leaseMetrics = new LeaseMetrics(registry);
+        this.electionMetrics = new ElectionMetrics(registry);
+        this.shardMetrics = new ShardMetrics(registry);
         Runtime runtime = Runtime.getRuntime();
         registry.gauge(
                 "jvm_memory_used_bytes",
@@ -61,43 +61,43 @@ public final class SidecarMetrics {
         registry.gauge(
                 "holdfast_node_state",
                 "The state of a Redis node: 1 for the current one, 0 for the others",
-                callback -> eachNode((set, slot, node) -> NODE_STATES.forEach(
-                        (state, name) -> callback.call(node.state() == state ? 1 : 0, set, slot, name))),
+                callback -> forEachNode((set, nodeIndex, node) -> NODE_STATE_LABELS.forEach(
+                        (state, name) -> callback.call(node.state() == state ? 1 : 0, set, nodeIndex, name))),
                 "node_set",
                 "node",
                 "state");
         registry.gauge(
                 "holdfast_nodes",
                 "Redis nodes as this pod sees them",
-                callback -> nodeSets.forEach((set, redlock) -> NODE_STATES.forEach(
-                        (state, name) -> callback.call(count(redlock.nodeStatus(), state), set, name))),
+                callback -> enginesByNodeSetName.forEach((set, redlock) -> NODE_STATE_LABELS.forEach(
+                        (state, name) -> callback.call(countNodesInState(redlock.nodeStatus(), state), set, name))),
                 "node_set",
                 "state");
         registry.gauge(
                 "holdfast_nodes_needed",
                 "Redis nodes that must vote to acquire or keep a lock",
-                callback -> nodeSets.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
+                callback -> enginesByNodeSetName.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
                 "node_set");
         // The second name is the metric's former name, which is still exported for compatibility.
         for (String name : List.of("holdfast_node_clock_recoveries_total", "holdfast_node_clock_admissions_total")) {
             registry.counter(
                     name,
                     "Redis nodes that this pod let vote while too few other Redis nodes were readable",
-                    callback -> eachNode((set, slot, node) -> callback.call(node.recoveredByClock(), set, slot)),
+                    callback -> forEachNode((set, nodeIndex, node) -> callback.call(node.recoveredByClock(), set, nodeIndex)),
                     "node_set",
                     "node");
         }
     }
 
-    private static double count(List<NodeStatus> nodes, NodeStatus.State state) {
+    private static double countNodesInState(List<NodeStatus> nodes, NodeStatus.State state) {
         return (double) nodes.stream().filter(node -> node.state() == state).count();
     }
 
-    private void eachNode(NodeConsumer action) {
-        nodeSets.forEach((set, redlock) -> {
+    private void forEachNode(NodeConsumer action) {
+        enginesByNodeSetName.forEach((set, redlock) -> {
             List<NodeStatus> nodes = redlock.nodeStatus();
-            for (int slot = 0; slot < nodes.size(); slot++) {
-                action.accept(set, Integer.toString(slot), nodes.get(slot));
+            for (int nodeIndex = 0; nodeIndex < nodes.size(); nodeIndex++) {
+                action.accept(set, Integer.toString(nodeIndex), nodes.get(nodeIndex));
             }
         });
     }
@@ -107,13 +107,13 @@ public final class SidecarMetrics {
      */
     @FunctionalInterface
     private interface NodeConsumer {
-        void accept(String nodeSet, String slot, NodeStatus node);
+        void accept(String nodeSet, String nodeIndex, NodeStatus node);
     }
 
     /** Adds an election. Call it before the election starts, or the metrics miss its first transitions. */
     public void add(Election election) {
-        leases.add(election.lock());
-        elections.add(election);
+        leaseMetrics.initLockSeries(election.lock());
+        electionMetrics.add(election);
     }
 
     /**
@@ -121,39 +121,39 @@ public final class SidecarMetrics {
      * start.
      */
     public void add(Shards lock) {
-        leases.add(lock.lock());
-        elections.add(lock);
-        shards.add(lock);
+        leaseMetrics.initLockSeries(lock.lock());
+        electionMetrics.add(lock);
+        shardMetrics.add(lock);
     }
 
     /** Adds a Mutex lock, whose keys share its series. */
     public void add(String mutex) {
-        leases.add(mutex);
-        leases.addKeys(mutex);
+        leaseMetrics.initLockSeries(mutex);
+        leaseMetrics.initMutexSeries(mutex);
     }
 
     /** Counts the end of a key's lease, by reason. */
-    public void ended(KeyLease key, Ending why) {
-        leases.ended(key, why);
+    public void recordKeyEnded(KeyLease key, Ending why) {
+        leaseMetrics.recordKeyEnded(key, why);
     }
 
     /** Counts the leases of a lock, or of its keys or shards, that this process resumed at its start. */
-    public void resumed(String lock, long count) {
-        leases.resumed(lock, count);
+    public void recordResumed(String lock, long count) {
+        leaseMetrics.recordResumed(lock, count);
     }
 
     /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
-    public RedlockObserver observer(String nodeSet, int size) {
-        return leases.observer(nodeSet, size);
+    public RedlockObserver createObserver(String nodeSet, int size) {
+        return leaseMetrics.createObserver(nodeSet, size);
     }
 
     /** Adds a node set, so that the state of each of its Redis nodes is exported. */
     public void add(String nodeSet, Redlock redlock) {
-        nodeSets.put(nodeSet, redlock);
+        enginesByNodeSetName.put(nodeSet, redlock);
     }
 
     /** Registers a gauge that counts, for each of these locks, the keys whose caller may have died. */
-    public void addOrphanedKeys(List<String> locks, ToLongFunction<String> count) {
+    public void registerOrphanedKeysGauge(List<String> locks, ToLongFunction<String> count) {
         registry.gauge(
                 "holdfast_orphaned_keys",
                 "Keys with autoRenew that were not used since a container of this pod restarted",
@@ -162,7 +162,7 @@ public final class SidecarMetrics {
     }
 
     /** Registers the counter of failed API server requests for this pod's conditions. */
-    public void addPodConditionFailures(LongSupplier failures) {
+    public void registerPodConditionFailuresCounter(LongSupplier failures) {
         registry.counter(
                 "holdfast_pod_condition_failures_total",
                 "Requests to the API server for a condition of this pod that failed",
@@ -173,7 +173,7 @@ public final class SidecarMetrics {
      * Registers the total time of CPU starvation. It is a counter rather than a gauge, because scrapes may time out
      * during starvation.
      */
-    public void addStarvation(DoubleSupplier seconds) {
+    public void registerCpuStarvationCounter(DoubleSupplier seconds) {
         registry.counter(
                 "holdfast_cpu_starved_seconds_total",
                 "Time in which this sidecar lacked CPU",

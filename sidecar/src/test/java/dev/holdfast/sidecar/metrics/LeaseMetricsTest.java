@@ -38,7 +38,7 @@ class LeaseMetricsTest {
     @BeforeEach
     void start() throws Exception {
         cluster = new RedisCluster(3, LEASE);
-        redlock = cluster.client("pod-a", metrics.observer("default", 3));
+        redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
         metrics.add("default", redlock);
         metrics.add(LOCK.name());
         await().until(() -> MetricsScrape.of(metrics.scrape()).value("holdfast_nodes", "state", "Voting") == 3);

@@ -45,11 +45,11 @@ class MetricsTableTest {
     static void elect() throws Exception {
         SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
         cluster = new RedisCluster(3, LEASE);
-        Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
+        Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
         metrics.add("default", redlock);
-        metrics.addPodConditionFailures(() -> 0);
-        metrics.addStarvation(() -> 0);
-        metrics.addOrphanedKeys(List.of("orders"), _ -> 0);
+        metrics.registerPodConditionFailuresCounter(() -> 0);
+        metrics.registerCpuStarvationCounter(() -> 0);
+        metrics.registerOrphanedKeysGauge(List.of("orders"), _ -> 0);
         try (Election election = new Election(redlock, Lock.named("payments", LEASE));
                 Shards shards = new Shards(redlock, Lock.named("outbox", LEASE), 4, "", new SystemEnvironment())) {
             metrics.add(election);

@@ -23,7 +23,7 @@ class ShardMetricsTest {
     private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
 
     private Shards shards(RedisCluster cluster, Duration lease) {
-        Redlock redlock = cluster.client("pod-a", metrics.observer("default", 1));
+        Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 1));
         Shards shards = new Shards(redlock, Lock.named("orders", lease), 3, "", new SystemEnvironment());
         metrics.add(shards);
         shards.start();
@@ -69,7 +69,7 @@ class ShardMetricsTest {
             // The alerts about Leader locks read these.
             assertThat(values("holdfast_lock_held")).isEmpty();
             assertThat(values("holdfast_lock_holders")).isEmpty();
-            metrics.resumed("orders#2", 1);
+            metrics.recordResumed("orders#2", 1);
             assertThat(metrics.scrape()).doesNotContain("orders#");
         }
     }

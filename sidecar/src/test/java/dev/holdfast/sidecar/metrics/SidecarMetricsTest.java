@@ -54,7 +54,7 @@ class SidecarMetricsTest {
     @Test
     void metricsShowTheCurrentStateOfAnElectionAndItsNodes() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
-            Redlock redlock = cluster.client("pod-a", metrics.observer("default", 3));
+            Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
             try (Election election = new Election(redlock, Lock.named("payments", LEASE))) {
                 metrics.add("default", redlock);
                 metrics.add(election);
@@ -102,9 +102,9 @@ class SidecarMetricsTest {
         Lock lock = new Lock("orders", LEASE, Duration.ZERO, Optional.of(maxHold), true);
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             metrics.add(lock.name());
-            Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), metrics::ended);
+            Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
             Mutex mutex = new Mutex(
-                    cluster.client("pod-a", metrics.observer("default", 3)), lock, leases, LeaseTiming.LONGEST);
+                    cluster.client("pod-a", metrics.createObserver("default", 3)), lock, leases, LeaseTiming.LONGEST);
 
             acquired(mutex, "released", true).release(Optional.empty()).get(10, TimeUnit.SECONDS);
             acquired(mutex, "too-long", true);
@@ -132,7 +132,7 @@ class SidecarMetricsTest {
     void expiredLeadershipCountsAsLost() {
         VirtualNodes nodes = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(nodes);
-        Redlock redlock = nodes.client("pod-a", LEASE, process, metrics.observer("default", 3));
+        Redlock redlock = nodes.client("pod-a", LEASE, process, metrics.createObserver("default", 3));
         Election election =
                 new VirtualElection(redlock, Lock.named("payments", LEASE), process, ElectionFault.NONE).election;
         metrics.add(election);

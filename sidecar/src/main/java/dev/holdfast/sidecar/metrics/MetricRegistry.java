@@ -19,26 +19,26 @@ import java.util.function.Consumer;
  * Registers this process's Prometheus metrics, and renders them for each scrape. Metrics with a callback are computed
  * at scrape time. Thread-safe.
  */
-final class Registry {
+final class MetricRegistry {
 
     private final PrometheusRegistry registry = new PrometheusRegistry();
     private final PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
-    private final Labels common;
+    private final Labels constantLabels;
 
     /**
      * Creates an empty registry.
      *
      * @param cluster the value of the label {@code cluster} on every series; empty to omit that label
      */
-    Registry(Optional<String> cluster) {
-        this.common = cluster.map(name -> Labels.of("cluster", name)).orElse(Labels.EMPTY);
+    MetricRegistry(Optional<String> cluster) {
+        this.constantLabels = cluster.map(name -> Labels.of("cluster", name)).orElse(Labels.EMPTY);
     }
 
     Gauge gauge(String name, String help, String... labels) {
         return Gauge.builder()
                 .name(name)
                 .help(help)
-                .constLabels(common)
+                .constLabels(constantLabels)
                 .labelNames(labels)
                 .register(registry);
     }
@@ -47,7 +47,7 @@ final class Registry {
         GaugeWithCallback.builder()
                 .name(name)
                 .help(help)
-                .constLabels(common)
+                .constLabels(constantLabels)
                 .labelNames(labels)
                 .callback(callback)
                 .register(registry);
@@ -57,7 +57,7 @@ final class Registry {
         return Counter.builder()
                 .name(name)
                 .help(help)
-                .constLabels(common)
+                .constLabels(constantLabels)
                 .labelNames(labels)
                 .withoutExemplars()
                 .register(registry);
@@ -67,7 +67,7 @@ final class Registry {
         CounterWithCallback.builder()
                 .name(name)
                 .help(help)
-                .constLabels(common)
+                .constLabels(constantLabels)
                 .labelNames(labels)
                 .callback(callback)
                 .register(registry);
@@ -82,7 +82,7 @@ final class Registry {
         return Histogram.builder()
                 .name(name)
                 .help(help)
-                .constLabels(common)
+                .constLabels(constantLabels)
                 .labelNames(labels)
                 .classicOnly()
                 .classicUpperBounds(bounds)
