@@ -3,7 +3,7 @@ package dev.holdfast.sidecar;
 import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,12 +17,12 @@ final class OrphanedKeys {
     /** How long a restarted application has to use a lease id that it saved, before the key is released. */
     private static final Duration RECLAIM_GRACE_PERIOD = Duration.ofSeconds(10);
 
-    private final Leases leases;
+    private final KeyLeaseRegistry keyLeaseRegistry;
     private final Clock wallClock;
     private volatile ContainerRestarts restarts = ContainerRestarts.NONE;
 
-    OrphanedKeys(Leases leases, Clock wallClock) {
-        this.leases = leases;
+    OrphanedKeys(KeyLeaseRegistry keyLeaseRegistry, Clock wallClock) {
+        this.keyLeaseRegistry = keyLeaseRegistry;
         this.wallClock = wallClock;
     }
 
@@ -42,7 +42,7 @@ final class OrphanedKeys {
     }
 
     private Stream<KeyLease> keysUnusedSinceRestart() {
-        return leases.held().stream()
+        return keyLeaseRegistry.heldLeases().stream()
                 .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
                 .filter(key -> restarts.hasAnyRestartedSince(lastUsedAt(key)));
     }

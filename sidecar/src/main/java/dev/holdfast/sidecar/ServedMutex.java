@@ -7,14 +7,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A Mutex lock that this sidecar serves. It does not stop or release its own keys: {@code Leases} does that for all
+ * A Mutex lock that this sidecar serves. It does not stop or release its own keys: {@code KeyLeaseRegistry} does that for all
  * Mutex locks, because their keys share one limit.
  */
 record ServedMutex(Mutex mutex) implements ServedLock {
 
     @Override
     public String name() {
-        return mutex.lock();
+        return mutex.lockName();
     }
 
     @Override
@@ -29,7 +29,7 @@ record ServedMutex(Mutex mutex) implements ServedLock {
 
     @Override
     public void applyConfigChange(LockConfig before, LockConfig updated) {
-        mutex.limitLeases(updated.maxKeyLeaseDuration());
-        mutex.change(updated.lock());
+        mutex.setMaxLeaseDuration(updated.maxKeyLeaseDuration());
+        mutex.applySettings(updated.lock());
     }
 }

@@ -9,7 +9,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.pod.PodEnd;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.state.SavedState;
@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 record Shutdown(
         Environment environment,
         ServedLocks locks,
-        Leases leases,
+        KeyLeaseRegistry leases,
         Optional<PodConditions> conditions,
         PodEnd podTermination,
         SavedState savedState,
@@ -70,7 +70,7 @@ record Shutdown(
     void run(Tick sigtermAt, boolean hasRequestedRestart) {
         locks.ofType(ServedLeader.class).forEach(ServedLeader::stopProbe);
         boolean holds =
-                locks.elections().anyMatch(Shutdown::isLeading) || !leases.held().isEmpty();
+                locks.elections().anyMatch(Shutdown::isLeading) || !leases.heldLeases().isEmpty();
         if (holds
                 && conditions.isPresent()
                 && isOnlySidecarReplaced(conditions.get(), hasRequestedRestart, sigtermAt)
@@ -115,7 +115,7 @@ record Shutdown(
     private void prepareSidecarRestart() {
         // Stop acquiring. A lock acquired now would sit unused until the next sidecar starts, although another pod
         // could work.
-        leases.refuseAll();
+        leases.stopAcquiring();
         locks.all().forEach(ServedLock::stopAcquiring);
         List<Election> following =
                 locks.elections().filter(election -> !isLeading(election)).toList();
@@ -175,7 +175,7 @@ record Shutdown(
      */
     private boolean validityOutlastsPod() {
         Duration reported = podTermination.lastRequests().plus(KUBELET_REPORT_DELAY);
-        return leases.held().isEmpty()
+        return leases.heldLeases().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
     }
 

@@ -24,7 +24,7 @@ import dev.holdfast.sidecar.http.StopOnLossGuard;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.pod.CpuWatch;
 import dev.holdfast.sidecar.pod.PodEnd;
@@ -90,7 +90,7 @@ public final class SidecarMain {
     private final StartupQuorumGate startupQuorumGate = new StartupQuorumGate(environment);
     private final Map<String, Redlock> enginesByNodeSetUid = new HashMap<>();
     private final ServedLocks locks;
-    private final Leases leases;
+    private final KeyLeaseRegistry keyLeaseRegistry;
     private final SavedState savedState;
 
     /** Completes when the API is listening. The Redis connections wait for it, because CPU is scarce at startup. */
@@ -127,14 +127,14 @@ public final class SidecarMain {
         this.podConditions = createPodConditions(config.cluster());
         this.cpuWatch = new CpuWatch(environment, this::onCpuStarvationChanged);
         metrics.registerCpuStarvationCounter(cpuWatch::starvedSeconds);
-        this.leases = new Leases(environment, Clock.systemUTC(), metrics::recordKeyEnded);
+        this.keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), metrics::recordKeyEnded);
         this.locks = new ServedLocks(config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
         podConditions.ifPresent(maintained -> {
             metrics.registerPodConditionFailuresCounter(maintained::failedRequestCount);
-            maintained.watchApplication(() -> !leases.held().isEmpty(), this::onApplicationRunningChanged);
+            maintained.watchApplication(() -> !keyLeaseRegistry.heldLeases().isEmpty(), this::onApplicationRunningChanged);
         });
         OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
-        OrphanedKeys orphans = new OrphanedKeys(leases, Clock.systemUTC());
+        OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.systemUTC());
         pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
@@ -276,7 +276,7 @@ public final class SidecarMain {
 
     private Mutex createMutex(LockConfig lock) {
         metrics.add(lock.lock().name());
-        return new Mutex(engineFor(lock.nodeSet()), lock.lock(), leases, lock.maxKeyLeaseDuration());
+        return new Mutex(engineFor(lock.nodeSet()), lock.lock(), keyLeaseRegistry, lock.maxKeyLeaseDuration());
     }
 
     private Redlock engineFor(NodeSet set) {
@@ -331,14 +331,14 @@ public final class SidecarMain {
 
     private ApiServer createApiServer() {
         return config.isDebugCopy()
-                ? ApiServer.withoutLocks(vertx, config.podName(), leases, DEBUG_COPY_MESSAGE)
+                ? ApiServer.withoutLocks(vertx, config.podName(), keyLeaseRegistry, DEBUG_COPY_MESSAGE)
                 : new ApiServer(
                         vertx,
                         config.podName(),
                         locks.leaderElections(),
                         locks.ofType(ServedMutex.class).map(ServedMutex::mutex).toList(),
                         locks.ofType(ServedShards.class).map(ServedShards::shards).toList(),
-                        leases,
+                        keyLeaseRegistry,
                         workerSettings());
     }
 
@@ -384,7 +384,7 @@ public final class SidecarMain {
     /** Hands over the auto-renewed keys while no application container is running. */
     private void onApplicationRunningChanged(boolean runs) {
         if (!runs) {
-            leases.abandon();
+            keyLeaseRegistry.abandonAutoRenewedKeys();
         }
     }
 
@@ -398,7 +398,7 @@ public final class SidecarMain {
             enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {
                 locks.stop(Election::stop);
-                leases.stop();
+                keyLeaseRegistry.stop();
             });
         }
     }
@@ -407,7 +407,7 @@ public final class SidecarMain {
         Tick signal = environment.now();
         startupFinished.join();
         configWatch.close();
-        new Shutdown(environment, locks, leases, podConditions, podTermination, savedState, startPolicy)
+        new Shutdown(environment, locks, keyLeaseRegistry, podConditions, podTermination, savedState, startPolicy)
                 .run(signal, podWatch.hasAskedForRestart());
     }
 

@@ -11,7 +11,7 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.time.Clock;
 import java.time.Duration;
@@ -39,12 +39,12 @@ class OrphanedKeysTest {
         try (RedisCluster cluster = new RedisCluster(1, LEASE);
                 Redlock redlock = cluster.client("pod")) {
             FakeTime time = new FakeTime();
-            Leases leases = new Leases(time, Clock.systemUTC(), (_, _) -> {});
-            new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE)
-                    .acquire(new Key("k"), new Mutex.Terms(LEASE, LEASE, true), Caller.PLAIN)
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(time, Clock.systemUTC(), (_, _) -> {});
+            new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE)
+                    .acquire(new Key("k"), new Mutex.AcquireOptions(LEASE, LEASE, true), Caller.PLAIN)
                     .get();
             time.advance(ofSeconds(60));
-            OrphanedKeys orphans = new OrphanedKeys(leases, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
+            OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
             var run = new ContainerRestarts.PreviousRun(
                     Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));
 
@@ -53,7 +53,7 @@ class OrphanedKeysTest {
                             ? List.of(run, new ContainerRestarts.PreviousRun(Optional.empty(), Optional.empty()))
                             : List.of(run)));
 
-            await().during(ofMillis(200)).until(() -> leases.held().isEmpty() != isKept);
+            await().during(ofMillis(200)).until(() -> keyLeaseRegistry.heldLeases().isEmpty() != isKept);
             assertThat(orphans.count("orders")).isEqualTo(reported);
         }
     }

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.Workers;
@@ -83,14 +83,14 @@ public final class ApiServer {
             List<Election> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
-            Leases leases,
+            KeyLeaseRegistry keyLeaseRegistry,
             WorkerSettings workers) {
         this(
                 vertx,
                 pod,
                 Locks.of(vertx, elections, mutexes, sharded, workers),
                 elections,
-                leases,
+                keyLeaseRegistry,
                 MAX_WAITING_CALLS,
                 _ -> Optional.empty());
     }
@@ -101,14 +101,14 @@ public final class ApiServer {
             List<Election> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
-            Leases leases,
+            KeyLeaseRegistry keyLeaseRegistry,
             int maxWaitingCalls) {
         this(
                 vertx,
                 pod,
                 Locks.of(vertx, elections, mutexes, sharded, WorkerSettings.DEFAULT),
                 elections,
-                leases,
+                keyLeaseRegistry,
                 maxWaitingCalls,
                 _ -> Optional.empty());
     }
@@ -118,7 +118,7 @@ public final class ApiServer {
             String pod,
             Locks locks,
             List<Election> elections,
-            Leases leases,
+            KeyLeaseRegistry keyLeaseRegistry,
             int maxWaitingCalls,
             Function<HttpServerRequest, Optional<Problem>> guard) {
         this.connections = new Connections(vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
@@ -131,11 +131,11 @@ public final class ApiServer {
         clusterHolderRoutes.registerRoutes(routes);
         MutexRoutes keys = new MutexRoutes(locks);
         keys.registerRoutes(routes);
-        new LeaseRoutes(leases).registerRoutes(routes);
+        new LeaseRoutes(keyLeaseRegistry).registerRoutes(routes);
         DaprRoutes dapr = new DaprRoutes(pod, locks);
         dapr.registerRoutes(routes);
-        leases.grants().forEach(keys::registerResumedLease);
-        leases.held().forEach(dapr::registerResumedLease);
+        keyLeaseRegistry.grants().forEach(keys::registerResumedLease);
+        keyLeaseRegistry.heldLeases().forEach(dapr::registerResumedLease);
         new LeaderElectorRoutes(elections.stream()
                         .findFirst()
                         .map(first -> locks.leaders().get(first.lock())))
@@ -151,14 +151,14 @@ public final class ApiServer {
      * Creates the server for a pod that takes no locks. It rejects lock requests with status 503 and the given reason.
      * Clients already handle that status for a lost quorum, so the application keeps running.
      */
-    public static ApiServer withoutLocks(Vertx vertx, String pod, Leases leases, String reason) {
+    public static ApiServer withoutLocks(Vertx vertx, String pod, KeyLeaseRegistry keyLeaseRegistry, String reason) {
         Optional<Problem> unavailable = Optional.of(Problem.unavailable(reason));
         return new ApiServer(
                 vertx,
                 pod,
                 Locks.of(vertx, List.of(), List.of(), List.of(), WorkerSettings.DEFAULT),
                 List.of(),
-                leases,
+                keyLeaseRegistry,
                 MAX_WAITING_CALLS,
                 request -> LOCK_INDEPENDENT_PATHS.contains(String.valueOf(request.path())) ? Optional.empty() : unavailable);
     }

@@ -9,7 +9,7 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -78,16 +78,16 @@ final class DaprRoutes {
         OwnedKey wanted = parseOwnedKey(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
         if (call.tryStartWaiting()) {
-            lock(call, mutex, wanted, new Terms(expiry, Contender.WHILE_OVERDUE, false));
+            lock(call, mutex, wanted, new AcquireOptions(expiry, Contender.WHILE_OVERDUE, false));
         }
     }
 
-    private void lock(Call call, Mutex mutex, OwnedKey wanted, Terms terms) {
+    private void lock(Call call, Mutex mutex, OwnedKey wanted, AcquireOptions acquireOptions) {
         MutexRoutes.acquire(
                 call,
                 mutex,
                 wanted.key(),
-                terms,
+                acquireOptions,
                 new Caller(Caller.Kind.OWNER, wanted.owner().toHex()),
                 lease -> onAcquired(call, wanted, lease),
                 refused -> {
@@ -102,13 +102,13 @@ final class DaprRoutes {
 
     private void onAcquired(Call call, OwnedKey wanted, KeyLease lease) {
         warnOfSeveralHolders(lease);
-        boolean isHeld = lease.promiseAll();
+        boolean isHeld = lease.grantValidityUntilDeadline();
         if (isHeld) {
             registerOwner(wanted.owner(), lease);
         } else {
-            lease.giveBack();
+            lease.releaseUnacknowledged();
         }
-        call.respond(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.giveBack());
+        call.respond(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.releaseUnacknowledged());
     }
 
     /**
@@ -136,7 +136,7 @@ final class DaprRoutes {
 
     private void registerOwner(CallerDigest owner, KeyLease lease) {
         leasesByOwner.put(owner, lease);
-        lease.ended().thenRun(() -> leasesByOwner.remove(owner, lease));
+        lease.whenEnded().thenRun(() -> leasesByOwner.remove(owner, lease));
     }
 
     private void unlock(Call call, Mutex mutex, DaprBody body) {
@@ -187,7 +187,7 @@ final class DaprRoutes {
 
     private static OwnedKey parseOwnedKey(Mutex mutex, DaprBody body) {
         Key key = body.key();
-        return new OwnedKey(key, CallerDigest.of(mutex.lock(), key, body.owner()));
+        return new OwnedKey(key, CallerDigest.of(mutex.lockName(), key, body.owner()));
     }
 
     /** A key, and the digest that identifies a Dapr owner of that key. */

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -29,17 +29,17 @@ final class FrozenClientCanceller {
 
     private record Waiter(String pid, Runnable cancel) {}
 
-    void track(String pid, Terms terms, CompletableFuture<Outcome> request) {
+    void track(String pid, AcquireOptions acquireOptions, CompletableFuture<Outcome> request) {
         Waiter waiter = new Waiter(pid, () -> request.complete(new Outcome.Cancelled()));
-        if (!NON_QUEUEING_WAITS.contains(terms.patience())) {
+        if (!NON_QUEUEING_WAITS.contains(acquireOptions.waitTimeout())) {
             waiters.add(waiter);
         }
         request.whenComplete((outcome, _) -> {
             waiters.remove(waiter);
             if (outcome instanceof Outcome.Acquired(var lease)) {
                 // This callback runs before the key is released, so the process's next request cannot acquire it first.
-                lease.ended().thenRun(() -> {
-                    if (lease.ending().equals(Optional.of(Ending.EXPIRED))) {
+                lease.whenEnded().thenRun(() -> {
+                    if (lease.endReason().equals(Optional.of(EndReason.EXPIRED))) {
                         cancelRequestsOfProcess(pid);
                     }
                 });

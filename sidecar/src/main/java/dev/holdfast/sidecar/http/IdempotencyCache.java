@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -72,21 +72,21 @@ final class IdempotencyCache {
                 .map(it -> new CachedRequest(it.terms(), null));
     }
 
-    void remember(CallerDigest id, Terms terms, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
-        CachedRequest request = new CachedRequest(terms, outcome);
+    void remember(CallerDigest id, AcquireOptions acquireOptions, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
+        CachedRequest request = new CachedRequest(acquireOptions, outcome);
         synchronized (this) {
             endedRequests.remove(id);
             activeRequests.put(id, request);
         }
         outcome.whenComplete((known, _) -> {
             if (known instanceof Outcome.Acquired(var lease)) {
-                lease.ended().thenRun(() -> {
-                    EndedRequest end = new EndedRequest(terms, clock.get());
+                lease.whenEnded().thenRun(() -> {
+                    EndedRequest end = new EndedRequest(acquireOptions, clock.get());
                     if (markEnded(id, request, end)) {
-                        lease.givenBack().thenRun(() -> forget(id, end));
+                        lease.whenReleasedUnacknowledged().thenRun(() -> forget(id, end));
                     }
                 });
-                lease.givenBack().thenRun(() -> forget(id, request));
+                lease.whenReleasedUnacknowledged().thenRun(() -> forget(id, request));
             } else {
                 forget(id, request);
             }
@@ -106,8 +106,8 @@ final class IdempotencyCache {
      * Marks the request id as used up, as if its lease had ended, so that retries are rejected. Returns the outcome of
      * the request if it is still waiting or holds a lease.
      */
-    synchronized Optional<CompletableFuture<Outcome>> cancel(CallerDigest id, Terms terms, Tick now) {
-        addEndedAndEvict(id, new EndedRequest(terms, now));
+    synchronized Optional<CompletableFuture<Outcome>> cancel(CallerDigest id, AcquireOptions acquireOptions, Tick now) {
+        addEndedAndEvict(id, new EndedRequest(acquireOptions, now));
         return Optional.ofNullable(activeRequests.remove(id)).map(CachedRequest::outcome);
     }
 
@@ -133,9 +133,9 @@ final class IdempotencyCache {
      *
      * @param outcome null once the lease has ended, because keeping the lease would take much more memory
      */
-    record CachedRequest(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
+    record CachedRequest(AcquireOptions terms, @Nullable CompletableFuture<Outcome> outcome) {}
 
-    private record EndedRequest(Terms terms, Tick endedAt) {
+    private record EndedRequest(AcquireOptions terms, Tick endedAt) {
 
         boolean isExpired(Tick now) {
             return now.leastSince(endedAt) > terms.leaseDuration().toNanos();

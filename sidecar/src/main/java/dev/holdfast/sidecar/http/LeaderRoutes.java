@@ -77,7 +77,7 @@ final class LeaderRoutes {
             if (mutex == null) {
                 locks.withLeaderLock(action).accept(call);
             } else if (call.request().query() != null && call.query().contains("until")) {
-                throw new BadRequestException(locks.wrongModeMessage(mutex.lock(), LockMode.Leader));
+                throw new BadRequestException(locks.wrongModeMessage(mutex.lockName(), LockMode.Leader));
             } else {
                 RequestParams.parseQuery(call);
                 call.respond(200, LockState.render(mutex));

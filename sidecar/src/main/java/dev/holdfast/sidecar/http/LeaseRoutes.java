@@ -6,9 +6,9 @@ import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Grant;
 import dev.holdfast.sidecar.mutex.KeyGroup;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -31,10 +31,10 @@ final class LeaseRoutes {
     private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
     private static final Set<String> LIST_RESPONSE_FIELDS = Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
-    private final Leases leases;
+    private final KeyLeaseRegistry keyLeaseRegistry;
 
-    LeaseRoutes(Leases leases) {
-        this.leases = leases;
+    LeaseRoutes(KeyLeaseRegistry keyLeaseRegistry) {
+        this.keyLeaseRegistry = keyLeaseRegistry;
     }
 
     void registerRoutes(Routes routes) {
@@ -54,7 +54,7 @@ final class LeaseRoutes {
      */
     private void handleList(Call call) {
         Optional<String> lock = RequestParams.parseQuery(call, "lock").optionalString("lock");
-        List<JsonObject> held = leases.held().stream()
+        List<JsonObject> held = keyLeaseRegistry.heldLeases().stream()
                 .filter(lease -> lock.map(lease.lock()::equals).orElse(true))
                 .sorted(Comparator.comparing(KeyLease::lock)
                         .thenComparing(lease -> lease.key().text()))
@@ -68,15 +68,15 @@ final class LeaseRoutes {
     private Consumer<Call> withLease(BiConsumer<Call, Grant> action) {
         return call -> {
             String id = call.pathParameter("leaseId");
-            Optional<Grant> lease = leases.find(id);
+            Optional<Grant> lease = keyLeaseRegistry.find(id);
             if (lease.isPresent()) {
-                lease.get().confirm();
+                lease.get().markAcknowledged();
                 if (call.isFromSupervisor() && lease.get() instanceof KeyLease key) {
-                    key.supervise();
+                    key.markSupervised();
                 }
                 action.accept(call, lease.get());
-            } else if (Leases.isId(id)) {
-                call.reject(leaseGoneProblem(leases.ending(id)));
+            } else if (KeyLeaseRegistry.isValidLeaseId(id)) {
+                call.reject(leaseGoneProblem(keyLeaseRegistry.endReason(id)));
             } else {
                 call.reject(Problem.notFound("no lease has such an id; use the leaseId that acquire answered"));
             }
@@ -101,7 +101,7 @@ final class LeaseRoutes {
     }
 
     private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
-        return requestParams.optionalDuration("keepFor", MIN_KEEP_FOR, KeyLease.LONGEST_KEPT);
+        return requestParams.optionalDuration("keepFor", MIN_KEEP_FOR, KeyLease.MAX_KEEP_FOR);
     }
 
     /**
@@ -113,7 +113,7 @@ final class LeaseRoutes {
                 call.wasChildKilled() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
                 release -> {
                     if (release == ReleaseResult.NOT_HELD) {
-                        call.reject(leaseGoneProblem(lease.ending()));
+                        call.reject(leaseGoneProblem(lease.endReason()));
                     } else if (release == ReleaseResult.UNCONFIRMED && keepFor.isPresent()) {
                         call.reject(Problem.unavailable(
                                 "the key is released, but too few Redis nodes have confirmed keepFor;"
@@ -140,7 +140,7 @@ final class LeaseRoutes {
         if (state.getBoolean("held")) {
             call.respond(200, state);
         } else {
-            call.reject(leaseGoneProblem(lease.ending()));
+            call.reject(leaseGoneProblem(lease.endReason()));
         }
     }
 
@@ -148,15 +148,15 @@ final class LeaseRoutes {
      * Renders a lease for a response, and grants validity. A hand-over then waits until {@code validForMs} has passed.
      */
     private static JsonObject toJson(Grant lease) {
-        Duration validFor = lease.promise();
+        Duration validFor = lease.grantValidity();
         if (lease instanceof KeyLease key) {
             return toJson(key, validFor);
         }
         return addFencingTokens(new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock()), lease)
                 .put("held", validFor.isPositive())
                 .put("validForMs", validFor.toMillis())
-                .put("autoRenew", lease.terms().autoRenew())
-                .put("since", lease.since().truncatedTo(ChronoUnit.MILLIS).toString());
+                .put("autoRenew", lease.options().autoRenew())
+                .put("since", lease.acquiredAt().truncatedTo(ChronoUnit.MILLIS).toString());
     }
 
     static JsonObject addFencingTokens(JsonObject json, Grant lease) {
@@ -191,13 +191,13 @@ final class LeaseRoutes {
                 .put("fencingToken", held ? lease.fencingToken() : null)
                 .put("validForMs", validFor.toMillis())
                 .put("autoRenew", lease.autoRenew())
-                .put("since", lease.since().truncatedTo(ChronoUnit.MILLIS).toString());
+                .put("since", lease.acquiredAt().truncatedTo(ChronoUnit.MILLIS).toString());
         lease.slot().ifPresent(slot -> json.put("slot", slot));
-        lease.ending().ifPresent(why -> json.put("reason", why.reason()));
+        lease.endReason().ifPresent(why -> json.put("reason", why.label()));
         return json;
     }
 
-    private static Problem leaseGoneProblem(Optional<Ending> why) {
+    private static Problem leaseGoneProblem(Optional<EndReason> why) {
         String explained = why.map(known -> switch (known) {
                     case RELEASED -> "it was released";
                     case EXPIRED ->
@@ -212,7 +212,7 @@ final class LeaseRoutes {
                 })
                 .orElse("it has ended, or it belonged to an earlier sidecar process");
         JsonObject more = new JsonObject();
-        why.ifPresent(known -> more.put("reason", known.reason()));
+        why.ifPresent(known -> more.put("reason", known.label()));
         return new Problem(410, "Gone", "the key is not held any more: " + explained, more);
     }
 
@@ -225,7 +225,7 @@ final class LeaseRoutes {
         EventStream stream = new EventStream(call, new LeaseEventSource(lease));
         Runnable update = () -> {
             stream.sendIfChanged();
-            if (lease.ending().isPresent()) {
+            if (lease.endReason().isPresent()) {
                 stream.finish();
             }
         };
@@ -239,7 +239,7 @@ final class LeaseRoutes {
 
         @Override
         public State state(boolean willBeSent) {
-            return new State(toJson(lease, willBeSent ? lease.promise() : lease.validFor()), lease.isAtRisk());
+            return new State(toJson(lease, willBeSent ? lease.grantValidity() : lease.validFor()), lease.isAtRisk());
         }
 
         @Override

@@ -77,11 +77,11 @@ final class LockState {
 
     /** Renders a Mutex lock. It is never shown as held, because applications hold only its keys. */
     static JsonObject render(Mutex mutex) {
-        boolean hasQuorum = countVotingNodes(mutex.nodes()) >= mutex.quorum();
+        boolean hasQuorum = countVotingNodes(mutex.nodeStatuses()) >= mutex.quorum();
         String state = mutex.isStopping() ? "Stopping" : hasQuorum ? "Serving" : "NoQuorum";
-        JsonObject json = new JsonObject().put("lock", mutex.lock()).put("mode", "Mutex");
+        JsonObject json = new JsonObject().put("lock", mutex.lockName()).put("mode", "Mutex");
         mutex.cluster().ifPresent(own -> json.put("cluster", own));
-        return addNotHeldFields(json, state, null).put("quorum", quorumJson(mutex.nodes(), mutex.quorum()));
+        return addNotHeldFields(json, state, null).put("quorum", quorumJson(mutex.nodeStatuses(), mutex.quorum()));
     }
 
     private static JsonObject addNotHeldFields(JsonObject json, String state, @Nullable JsonObject holder) {

@@ -45,7 +45,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
                             workers,
                             () -> settings.unhealthyReason().apply(election.lock())));
         }
-        mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
+        mutexes.forEach(mutex -> locks.mutexes.put(mutex.lockName(), mutex));
         sharded.forEach(shards ->
                 locks.sharded.put(shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
         return locks;

@@ -14,7 +14,7 @@ import dev.holdfast.sidecar.mutex.KeyGroup;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonArray;
@@ -46,7 +46,7 @@ final class MutexRoutes {
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
             idempotencyCache.remember(
                     CallerDigest.parse(lease.caller().digest()),
-                    lease.terms(),
+                    lease.options(),
                     CompletableFuture.completedFuture(new Outcome.Acquired(lease)),
                     mutex::now);
         }
@@ -78,7 +78,7 @@ final class MutexRoutes {
                     .min(Comparator.comparing(MutexRoutes::timeUntilFree))
                     .orElseThrow();
             boolean isShared = mutex.cluster().isPresent();
-            JsonObject json = slotJson(shown, isShared).put("lock", mutex.lock()).put("key", key.text());
+            JsonObject json = slotJson(shown, isShared).put("lock", mutex.lockName()).put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
@@ -121,12 +121,12 @@ final class MutexRoutes {
                 "waitFor",
                 "autoRenew",
                 "requestId");
-        Terms terms = parseTerms(body, mutex);
-        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lock(), key, text));
+        AcquireOptions acquireOptions = parseTerms(body, mutex);
+        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
         if (call.isCancellation()) {
-            handleCancel(call, mutex, terms, id);
+            handleCancel(call, mutex, acquireOptions, id);
         } else if (call.tryStartWaiting()) {
-            acquire(call, mutex, caller -> mutex.acquire(key, terms, caller), terms, id, mutex.now());
+            acquire(call, mutex, caller -> mutex.acquire(key, acquireOptions, caller), acquireOptions, id, mutex.now());
         }
     }
 
@@ -141,13 +141,13 @@ final class MutexRoutes {
                 "autoRenew",
                 "requestId");
         List<Key> keys =
-                KeyGroup.sorted(body.requiredStrings("keys").stream().map(Key::new).toList());
-        Terms terms = parseTerms(body, mutex);
-        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lock(), keys, text));
+                KeyGroup.inAcquisitionOrder(body.requiredStrings("keys").stream().map(Key::new).toList());
+        AcquireOptions acquireOptions = parseTerms(body, mutex);
+        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
         if (call.isCancellation()) {
-            handleCancel(call, mutex, terms, id);
+            handleCancel(call, mutex, acquireOptions, id);
         } else if (call.tryStartWaiting()) {
-            acquire(call, mutex, caller -> mutex.acquireAll(keys, terms, caller), terms, id, mutex.now());
+            acquire(call, mutex, caller -> mutex.acquireAll(keys, acquireOptions, caller), acquireOptions, id, mutex.now());
         }
     }
 
@@ -155,14 +155,14 @@ final class MutexRoutes {
      * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
      * cancelled, because the original request, or its disconnect, may reach the sidecar after the cancellation.
      */
-    private void handleCancel(Call call, Mutex mutex, Terms terms, Optional<CallerDigest> id) {
+    private void handleCancel(Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> id) {
         CallerDigest known = id.orElseThrow(
                 () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
-        idempotencyCache.cancel(known, terms, mutex.now()).ifPresent(outcome -> {
+        idempotencyCache.cancel(known, acquireOptions, mutex.now()).ifPresent(outcome -> {
             if (!outcome.complete(new Outcome.Cancelled())) {
                 outcome.thenAccept(result -> {
                     if (result instanceof Outcome.Acquired(var lease)) {
-                        lease.giveBack();
+                        lease.releaseUnacknowledged();
                     }
                 });
             }
@@ -175,9 +175,9 @@ final class MutexRoutes {
         CompletableFuture<Outcome> start(Caller caller);
     }
 
-    private static Terms parseTerms(RequestParams body, Mutex mutex) {
-        return new Terms(
-                body.leaseDuration(mutex.longestLease()).orElse(mutex.leaseDuration()),
+    private static AcquireOptions parseTerms(RequestParams body, Mutex mutex) {
+        return new AcquireOptions(
+                body.leaseDuration(mutex.maxLeaseDuration()).orElse(mutex.leaseDuration()),
                 parseWait(body),
                 body.optionalBoolean("autoRenew").orElse(false));
     }
@@ -200,11 +200,11 @@ final class MutexRoutes {
         return waitPolicy;
     }
 
-    private void acquire(Call call, Mutex mutex, Acquirer acquirer, Terms terms, Optional<CallerDigest> id, Tick requestedAt) {
+    private void acquire(Call call, Mutex mutex, Acquirer acquirer, AcquireOptions acquireOptions, Optional<CallerDigest> id, Tick requestedAt) {
         CachedRequest earlier =
                 id.flatMap(known -> idempotencyCache.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
-            handleRetry(call, mutex, acquirer, terms, id.orElseThrow(), earlier, requestedAt);
+            handleRetry(call, mutex, acquirer, acquireOptions, id.orElseThrow(), earlier, requestedAt);
             return;
         }
         CompletableFuture<Outcome> outcome = handleOutcome(
@@ -213,15 +213,15 @@ final class MutexRoutes {
                         .orElse(Caller.PLAIN)),
                 lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
                 refused -> call.reject(toProblem(refused, mutex)));
-        id.ifPresent(known -> idempotencyCache.remember(known, terms, outcome, mutex::now));
-        call.clientPid().ifPresent(pid -> waitersByProcess.track(pid, terms, outcome));
+        id.ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
+        call.clientPid().ifPresent(pid -> waitersByProcess.track(pid, acquireOptions, outcome));
     }
 
     /** Handles a retry, which is an acquire request whose request id has been seen before. */
     private void handleRetry(
-            Call call, Mutex mutex, Acquirer acquirer, Terms terms, CallerDigest id, CachedRequest earlier, Tick requestedAt) {
+            Call call, Mutex mutex, Acquirer acquirer, AcquireOptions acquireOptions, CallerDigest id, CachedRequest earlier, Tick requestedAt) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
-        if (!earlier.terms().equals(terms)) {
+        if (!earlier.terms().equals(acquireOptions)) {
             call.reject(new Problem(
                     409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
@@ -230,17 +230,17 @@ final class MutexRoutes {
             call.whenReady(outcome.handle((known, _) -> Optional.ofNullable(known)), known -> {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
-                    when !lease.givenBack().isDone() -> respondWithLease(call, 200, lease, mutex, requestedAt);
+                    when !lease.whenReleasedUnacknowledged().isDone() -> respondWithLease(call, 200, lease, mutex, requestedAt);
                     case Outcome.Refused _,
                             Outcome.KeyRefused _,
-                            Outcome.Full _,
+                            Outcome.LimitReached _,
                             Outcome.Stopping _,
                             Outcome.Cancelled _ -> call.reject(toProblem(known.orElseThrow(), mutex));
                     case null, default -> {
                         // The client of the earlier request disconnected while waiting, or without reading the
                         // response, so acquire again.
                         idempotencyCache.forget(id, earlier);
-                        acquire(call, mutex, acquirer, terms, Optional.of(id), requestedAt);
+                        acquire(call, mutex, acquirer, acquireOptions, Optional.of(id), requestedAt);
                     }
                 }
             });
@@ -251,13 +251,13 @@ final class MutexRoutes {
         // Measure the wait before granting validity. The client adds the two, so a process pause between the two
         // readings must not be counted.
         long waitedNanos = mutex.now().leastSince(requestedAt);
-        Duration validFor = lease.promise();
+        Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {
-            lease.report().run(); // Counts as an unread response, so that a retry can acquire the key again.
+            lease.trackResponse().run(); // Counts as an unread response, so that a retry can acquire the key again.
             call.reject(leaseLostProblem());
             return;
         }
-        Runnable unread = lease.report();
+        Runnable unread = lease.trackResponse();
         UnreadResponseDetector.install(call, unread);
         call.response().putHeader(HttpHeaders.LOCATION, "/v1/leases/" + lease.id());
         JsonObject json = LeaseRoutes.addFencingTokens(new JsonObject().put("leaseId", lease.id()), lease)
@@ -267,7 +267,7 @@ final class MutexRoutes {
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromSupervisor()) {
-                key.supervise();
+                key.markSupervised();
             }
         }
         call.respond(status, json).onFailure(_ -> unread.run());
@@ -280,12 +280,12 @@ final class MutexRoutes {
         Duration wait =
                 query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT).orElse(Duration.ZERO);
         if (call.tryStartWaiting()) {
-            Terms terms = new Terms(mutex.leaseDuration(), wait, true);
+            AcquireOptions acquireOptions = new AcquireOptions(mutex.leaseDuration(), wait, true);
             acquire(
                     call,
                     mutex,
                     key,
-                    terms,
+                    acquireOptions,
                     Caller.STREAM,
                     lease -> LeaseRoutes.holdWhileStreaming(call, lease),
                     refused -> call.reject(toProblem(refused, mutex)));
@@ -300,11 +300,11 @@ final class MutexRoutes {
             Call call,
             Mutex mutex,
             Key key,
-            Terms terms,
+            AcquireOptions acquireOptions,
             Caller caller,
             Consumer<KeyLease> onAcquired,
             Consumer<Outcome> onRefused) {
-        return handleOutcome(call, mutex.acquire(key, terms, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
+        return handleOutcome(call, mutex.acquire(key, acquireOptions, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
     }
 
     private static CompletableFuture<Outcome> handleOutcome(
@@ -321,7 +321,7 @@ final class MutexRoutes {
                 },
                 lateOutcome -> {
                     if (lateOutcome instanceof Outcome.Acquired(var lease)) {
-                        lease.report().run(); // Releases it, unless a retry with this requestId has delivered it.
+                        lease.trackResponse().run(); // Releases it, unless a retry with this requestId has delivered it.
                     }
                 });
         return outcome;
@@ -355,7 +355,7 @@ final class MutexRoutes {
                 }
                 yield problem;
             }
-            case Outcome.Full(var limit) ->
+            case Outcome.LimitReached(var limit) ->
                 new Problem(
                         429,
                         "Too Many Requests",

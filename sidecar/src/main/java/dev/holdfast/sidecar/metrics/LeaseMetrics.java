@@ -99,11 +99,11 @@ final class LeaseMetrics {
 
     /** Creates the series that only a Mutex lock has. */
     void initMutexSeries(String lock) {
-        Stream.of(KeyLease.Ending.values()).forEach(why -> endedLeases.initLabelValues(lock, why.reason()));
+        Stream.of(KeyLease.EndReason.values()).forEach(why -> endedLeases.initLabelValues(lock, why.label()));
     }
 
-    void recordKeyEnded(KeyLease key, KeyLease.Ending why) {
-        endedLeases.labelValues(key.lock(), why.reason()).inc();
+    void recordKeyEnded(KeyLease key, KeyLease.EndReason why) {
+        endedLeases.labelValues(key.lock(), why.label()).inc();
     }
 
     void recordResumed(String lock, long leases) {

@@ -6,7 +6,7 @@ import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -133,7 +133,7 @@ public final class SidecarMetrics {
     }
 
     /** Counts the end of a key's lease, by reason. */
-    public void recordKeyEnded(KeyLease key, Ending why) {
+    public void recordKeyEnded(KeyLease key, EndReason why) {
         leaseMetrics.recordKeyEnded(key, why);
     }
 

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Lease.Renewal;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,36 +22,36 @@ public sealed interface Grant permits KeyLease, KeyGroup {
     String lock();
 
     /** The options of the request that acquired the key. */
-    Terms terms();
+    AcquireOptions options();
 
     Caller caller();
 
     /** The wall-clock time at which the key was acquired, for display only. */
-    Instant since();
+    Instant acquiredAt();
 
     /**
      * Grants validity, and returns how long from now the application may rely on the key. No other caller can hold the
      * key during that time, unless {@link #release} is called. Call it only to build a response, because a hand-over
      * waits for all granted validity.
      */
-    Duration promise();
+    Duration grantValidity();
 
     /** Why the lease ended; empty while the key is held. */
-    Optional<Ending> ending();
+    Optional<EndReason> endReason();
 
     /** Completes when the key is not held any more. */
-    CompletableFuture<Void> ended();
+    CompletableFuture<Void> whenEnded();
 
     /**
      * Resets the application's deadline to one lease duration from now, and renews the lease on the Redis nodes.
      *
-     * @param longer the new lease duration; empty to keep the current one
+     * @param newLeaseDuration the new lease duration; empty to keep the current one
      * @return {@link Renewal.Missed} if too few Redis nodes responded. The key is then still held, and the engine
      *     retries
      * @throws BadRequestException if the duration is not allowed by the lock or its node set. The message says what to
      *     change
      */
-    CompletableFuture<Renewal> renew(Optional<Duration> longer);
+    CompletableFuture<Renewal> renew(Optional<Duration> newLeaseDuration);
 
     /**
      * Releases the key, which counts as not held as soon as this method is called.
@@ -67,17 +67,17 @@ public sealed interface Grant permits KeyLease, KeyGroup {
      * @return the callback to run if the caller disconnects without reading the response. If all responses go unread,
      *     the application cannot know of the key, and this process releases it
      */
-    Runnable report();
+    Runnable trackResponse();
 
     /**
      * Records that the application knows that it holds the key, so that a restarted sidecar keeps the key without
      * waiting for the caller to make contact.
      */
-    void confirm();
+    void markAcknowledged();
 
     /** Releases the key because the application never learned that it was acquired. */
-    void giveBack();
+    void releaseUnacknowledged();
 
     /** Completes when this process releases the key because the application never learned that it was acquired. */
-    CompletableFuture<Void> givenBack();
+    CompletableFuture<Void> whenReleasedUnacknowledged();
 }

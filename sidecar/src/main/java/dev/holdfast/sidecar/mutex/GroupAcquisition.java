@@ -9,7 +9,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,52 +29,52 @@ import org.jspecify.annotations.Nullable;
 final class GroupAcquisition {
 
     private final Redlock redlock;
-    private final Leases leases;
-    private final Terms terms;
+    private final KeyLeaseRegistry keyLeaseRegistry;
+    private final AcquireOptions options;
     private final Caller caller;
     private final Tick startedAt;
-    private final List<Step> steps = new ArrayList<>();
+    private final List<KeyAcquisition> keyAcquisitions = new ArrayList<>();
     private final CompletableFuture<Outcome> result = new CompletableFuture<>();
-    private final Keeper keeper;
-    private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
-    private final AtomicInteger unfinished = new AtomicInteger();
+    private final LeaseRegistrar registrar;
+    private final Queue<Runnable> pendingTasks = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger unfinishedTaskCount = new AtomicInteger();
 
     // These fields are accessed only by tasks that submit() runs, one at a time.
-    private @Nullable Contender waiting;
-    private boolean isWatching;
-    private boolean isOver;
+    private @Nullable Contender currentContender;
+    private boolean isWatchingRemainingKeys;
+    private boolean isFinished;
 
     /** Registers the lease of one key, after all keys of the group have been acquired. */
-    interface Keeper {
-        KeyLease keep(Key key, KeyNote note, Lease lease);
+    interface LeaseRegistrar {
+        KeyLease register(Key key, KeyResumeState state, Lease lease);
     }
 
     /**
      * Prepares the acquisition, which does nothing before {@link #start}.
      *
-     * @param locks the engine lock of each key, in the order of {@link KeyGroup#sorted}
+     * @param locks the engine lock of each key, in the order of {@link KeyGroup#inAcquisitionOrder}
      */
     GroupAcquisition(
-            Redlock redlock, Leases leases, SequencedMap<Key, Lock> locks, Terms terms, Caller caller, Keeper keeper) {
+            Redlock redlock, KeyLeaseRegistry keyLeaseRegistry, SequencedMap<Key, Lock> locks, AcquireOptions options, Caller caller, LeaseRegistrar registrar) {
         this.redlock = redlock;
-        this.leases = leases;
-        this.terms = terms;
+        this.keyLeaseRegistry = keyLeaseRegistry;
+        this.options = options;
         this.caller = caller;
-        this.keeper = keeper;
+        this.registrar = registrar;
         this.startedAt = redlock.now();
-        locks.forEach((key, lock) -> steps.add(new Step(steps.size(), key, lock)));
+        locks.forEach((key, lock) -> keyAcquisitions.add(new KeyAcquisition(keyAcquisitions.size(), key, lock)));
     }
 
     /** Starts acquiring the keys. Cancelling the future ends the wait and releases all of them. */
     CompletableFuture<Outcome> start() {
-        if (!leases.reserve(steps.size())) {
-            return CompletableFuture.completedFuture(new Outcome.Full(leases.most()));
+        if (!keyLeaseRegistry.tryAcquirePermits(keyAcquisitions.size())) {
+            return CompletableFuture.completedFuture(new Outcome.LimitReached(keyLeaseRegistry.maxKeys()));
         }
         result.whenComplete((_, _) -> submit(this::abort));
-        leases.refuseOnStop(result);
+        keyLeaseRegistry.rejectOnStop(result);
         submit(() -> {
-            if (!isOver) {
-                contend(steps.getFirst());
+            if (!isFinished) {
+                contend(keyAcquisitions.getFirst());
             }
         });
         return result;
@@ -84,33 +84,33 @@ final class GroupAcquisition {
      * Runs tasks one at a time, without a monitor. A monitor could deadlock, because a call into the engine may run the
      * callbacks of other keys.
      */
-    private void submit(Runnable input) {
-        inputs.add(input);
-        if (unfinished.getAndIncrement() == 0) {
+    private void submit(Runnable task) {
+        pendingTasks.add(task);
+        if (unfinishedTaskCount.getAndIncrement() == 0) {
             do {
-                inputs.remove().run();
-            } while (unfinished.decrementAndGet() > 0);
+                pendingTasks.remove().run();
+            } while (unfinishedTaskCount.decrementAndGet() > 0);
         }
     }
 
-    private void contend(Step step) {
-        Duration left = terms.patience().minusNanos(redlock.now().leastSince(startedAt));
-        waiting = redlock.contend(step.lock, left.isNegative() ? Duration.ZERO : left, step);
-        waiting.start();
+    private void contend(KeyAcquisition keyAcquisition) {
+        Duration left = options.waitTimeout().minusNanos(redlock.now().leastSince(startedAt));
+        currentContender = redlock.contend(keyAcquisition.lock, left.isNegative() ? Duration.ZERO : left, keyAcquisition);
+        currentContender.start();
     }
 
-    private void onResult(Step step, Acquisition acquisition) {
-        waiting = null;
+    private void onResult(KeyAcquisition keyAcquisition, Acquisition acquisition) {
+        currentContender = null;
         if (!(acquisition instanceof Acquisition.Acquired(var lease))) {
-            refuse(step, acquisition);
-        } else if (isOver) {
+            failAcquisition(keyAcquisition, acquisition);
+        } else if (isFinished) {
             lease.release("", Departure.UNREPORTED);
         } else {
-            step.lease = lease;
-            if (step.index + 1 < steps.size()) {
-                contend(steps.get(step.index + 1));
+            keyAcquisition.engineLease = lease;
+            if (keyAcquisition.index + 1 < keyAcquisitions.size()) {
+                contend(keyAcquisitions.get(keyAcquisition.index + 1));
             } else {
-                complete();
+                completeGroup();
             }
         }
     }
@@ -119,41 +119,41 @@ final class GroupAcquisition {
      * Starts watching the holders of the remaining keys, once a key is found to be held. If their holder has crashed,
      * the waits for their expiry then overlap, instead of taking one full lease duration each.
      */
-    private void watchKeysAfter(Step refused) {
-        if (!isWatching) {
-            isWatching = true;
-            steps.stream().skip(refused.index + 1L).forEach(step -> redlock.watch(step.lock));
+    private void watchKeysAfter(KeyAcquisition refused) {
+        if (!isWatchingRemainingKeys) {
+            isWatchingRemainingKeys = true;
+            keyAcquisitions.stream().skip(refused.index + 1L).forEach(keyAcquisition -> redlock.watch(keyAcquisition.lock));
         }
     }
 
-    private void onLease(Step step, LeaseEvent event) {
-        if (step.held != null) {
-            step.held.on(event);
+    private void onLease(KeyAcquisition keyAcquisition, LeaseEvent event) {
+        if (keyAcquisition.keyLease != null) {
+            keyAcquisition.keyLease.onLeaseEvent(event);
         } else if (event instanceof LeaseEvent.Ended || event instanceof LeaseEvent.Overdue) {
-            refuse(step, new Acquisition.Contended(Duration.ZERO));
+            failAcquisition(keyAcquisition, new Acquisition.Contended(Duration.ZERO));
         }
     }
 
-    private void refuse(Step step, Acquisition reason) {
+    private void failAcquisition(KeyAcquisition keyAcquisition, Acquisition reason) {
         abort();
-        result.complete(new Outcome.KeyRefused(step.key, reason));
+        result.complete(new Outcome.KeyRefused(keyAcquisition.key, reason));
     }
 
-    private void complete() {
-        isOver = true;
-        KeyNote.Group of = new KeyNote.Group(leases.newId(), steps.size());
+    private void completeGroup() {
+        isFinished = true;
+        KeyResumeState.GroupRef groupRef = new KeyResumeState.GroupRef(keyLeaseRegistry.newId(), keyAcquisitions.size());
         List<KeyLease> members = new ArrayList<>();
-        for (Step step : steps) {
-            step.held = keeper.keep(
-                    step.key, leases.newNote(terms, caller, Optional.of(of)), Objects.requireNonNull(step.lease));
-            members.add(step.held);
+        for (KeyAcquisition keyAcquisition : keyAcquisitions) {
+            keyAcquisition.keyLease = registrar.register(
+                    keyAcquisition.key, keyLeaseRegistry.newResumeState(options, caller, Optional.of(groupRef)), Objects.requireNonNull(keyAcquisition.engineLease));
+            members.add(keyAcquisition.keyLease);
         }
-        KeyGroup group = leases.addGroup(of.id(), members);
-        if (leases.isStopping()) {
+        KeyGroup group = keyLeaseRegistry.addGroup(groupRef.id(), members);
+        if (keyLeaseRegistry.isStopping()) {
             result.complete(new Outcome.Stopping());
         }
         if (!result.complete(new Outcome.Acquired(group))) {
-            group.giveBack();
+            group.releaseUnacknowledged();
         }
     }
 
@@ -162,30 +162,30 @@ final class GroupAcquisition {
      * them, so a pending {@code lockDelay} must still apply to their next holder.
      */
     private void abort() {
-        if (isOver) {
+        if (isFinished) {
             return;
         }
-        isOver = true;
-        if (waiting != null) {
-            waiting.withdraw();
+        isFinished = true;
+        if (currentContender != null) {
+            currentContender.withdraw();
         }
-        for (Step step : steps) {
-            if (step.lease != null) {
-                step.lease.release("", Departure.UNREPORTED);
+        for (KeyAcquisition keyAcquisition : keyAcquisitions) {
+            if (keyAcquisition.engineLease != null) {
+                keyAcquisition.engineLease.release("", Departure.UNREPORTED);
             }
-            leases.giveUp();
+            keyLeaseRegistry.releasePermit();
         }
     }
 
     /** The acquisition of one key of the group. Its fields are accessed only by tasks that {@link #submit} runs. */
-    private final class Step implements Contender.Listener {
+    private final class KeyAcquisition implements Contender.Listener {
         private final int index;
         private final Key key;
         private final Lock lock;
-        private @Nullable Lease lease;
-        private @Nullable KeyLease held;
+        private @Nullable Lease engineLease;
+        private @Nullable KeyLease keyLease;
 
-        Step(int index, Key key, Lock lock) {
+        KeyAcquisition(int index, Key key, Lock lock) {
             this.index = index;
             this.key = key;
             this.lock = lock;

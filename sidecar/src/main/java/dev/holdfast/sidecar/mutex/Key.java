@@ -16,7 +16,7 @@ import java.util.HexFormat;
 public record Key(String text) {
 
     /** The maximum length of a key's percent-encoded form. A longer key is replaced by its hash. */
-    private static final int LONGEST = 256;
+    private static final int MAX_ENCODED_LENGTH = 256;
 
     private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
@@ -30,7 +30,7 @@ public record Key(String text) {
         if (text.isEmpty()) {
             throw new BadRequestException("the key is empty; name what you lock, such as the id of an order");
         }
-        if (stored(text).length() > LONGEST) {
+        if (encoded(text).length() > MAX_ENCODED_LENGTH) {
             text = "sha256:" + sha256(text);
         }
     }
@@ -61,28 +61,28 @@ public record Key(String text) {
     }
 
     /** Decodes a key from its percent-encoded form. */
-    static Key ofStored(String stored) {
+    static Key fromEncoded(String encoded) {
         // Escape plus signs first, because URLDecoder is meant for HTML forms and would turn them into spaces.
-        return new Key(URLDecoder.decode(stored.replace("+", "%2B"), StandardCharsets.UTF_8));
+        return new Key(URLDecoder.decode(encoded.replace("+", "%2B"), StandardCharsets.UTF_8));
     }
 
     /**
      * The percent-encoded key, as it appears in names in Redis. All bytes outside printable ASCII are encoded, as are
      * space, {@code %} and {@code #}. In those names, {@code #} introduces the slot.
      */
-    String stored() {
-        return stored(text);
+    String encoded() {
+        return encoded(text);
     }
 
-    private static String stored(String text) {
-        StringBuilder stored = new StringBuilder(text.length());
+    private static String encoded(String text) {
+        StringBuilder encoded = new StringBuilder(text.length());
         for (byte each : text.getBytes(StandardCharsets.UTF_8)) {
             if (each > ' ' && each < 0x7f && each != '%' && each != '#') {
-                stored.append((char) each);
+                encoded.append((char) each);
             } else {
-                stored.append('%').append(HEX.toHexDigits(each));
+                encoded.append('%').append(HEX.toHexDigits(each));
             }
         }
-        return stored.toString();
+        return encoded.toString();
     }
 }

@@ -2,9 +2,9 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease.Renewal;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
@@ -23,17 +23,17 @@ import java.util.function.Function;
 public final class KeyGroup implements Grant {
 
     /** The maximum number of keys in one request. */
-    public static final int MOST_KEYS = 16;
+    public static final int MAX_KEYS = 16;
 
     private final String id;
     private final List<KeyLease> members;
-    private final CompletableFuture<Ending> ending = new CompletableFuture<>();
+    private final CompletableFuture<EndReason> endReason = new CompletableFuture<>();
 
     KeyGroup(String id, List<KeyLease> members) {
         this.id = id;
         this.members = List.copyOf(members);
         members.forEach(
-                member -> member.ended().thenRun(() -> onEnd(member.ending().orElseThrow())));
+                member -> member.whenEnded().thenRun(() -> onMemberEnded(member.endReason().orElseThrow())));
     }
 
     /**
@@ -42,20 +42,20 @@ public final class KeyGroup implements Grant {
      *
      * @throws BadRequestException if there are no keys, or too many
      */
-    public static List<Key> sorted(List<Key> keys) {
+    public static List<Key> inAcquisitionOrder(List<Key> keys) {
         List<Key> sorted = keys.stream()
                 .distinct()
-                .sorted(Comparator.comparing(Key::stored))
+                .sorted(Comparator.comparing(Key::encoded))
                 .toList();
-        if (sorted.isEmpty() || sorted.size() > MOST_KEYS) {
-            throw new BadRequestException("the request names " + sorted.size() + " keys; allowed: 1 to " + MOST_KEYS);
+        if (sorted.isEmpty() || sorted.size() > MAX_KEYS) {
+            throw new BadRequestException("the request names " + sorted.size() + " keys; allowed: 1 to " + MAX_KEYS);
         }
         return sorted;
     }
 
-    private void onEnd(Ending why) {
-        if (ending.complete(why) && why != Ending.RELEASED) {
-            members.forEach(member -> member.handOver(why));
+    private void onMemberEnded(EndReason reason) {
+        if (endReason.complete(reason) && reason != EndReason.RELEASED) {
+            members.forEach(member -> member.handOver(reason));
         }
     }
 
@@ -74,8 +74,8 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
-    public Terms terms() {
-        return members.getFirst().terms();
+    public AcquireOptions options() {
+        return members.getFirst().options();
     }
 
     @Override
@@ -84,34 +84,34 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
-    public Instant since() {
-        return members.getFirst().since();
+    public Instant acquiredAt() {
+        return members.getFirst().acquiredAt();
     }
 
     @Override
-    public Duration promise() {
-        Duration least = ending().isPresent() ? Duration.ZERO : Contender.FOREVER;
+    public Duration grantValidity() {
+        Duration minValidity = endReason().isPresent() ? Duration.ZERO : Contender.FOREVER;
         for (KeyLease member : members) {
-            least = member.promise(least);
+            minValidity = member.grantValidity(minValidity);
         }
-        return least;
+        return minValidity;
     }
 
     @Override
-    public Optional<Ending> ending() {
-        return ending.isDone()
-                ? Optional.of(ending.join())
-                : members.stream().flatMap(member -> member.ending().stream()).findFirst();
+    public Optional<EndReason> endReason() {
+        return endReason.isDone()
+                ? Optional.of(endReason.join())
+                : members.stream().flatMap(member -> member.endReason().stream()).findFirst();
     }
 
     @Override
-    public CompletableFuture<Void> ended() {
-        return ending.thenRun(() -> {});
+    public CompletableFuture<Void> whenEnded() {
+        return endReason.thenRun(() -> {});
     }
 
     @Override
-    public CompletableFuture<Renewal> renew(Optional<Duration> longer) {
-        return worstOf(member -> member.renew(longer), (one, other) -> one instanceof Renewal.Renewed ? other : one);
+    public CompletableFuture<Renewal> renew(Optional<Duration> newLeaseDuration) {
+        return applyToAllAndTakeWorst(member -> member.renew(newLeaseDuration), (one, other) -> one instanceof Renewal.Renewed ? other : one);
     }
 
     @Override
@@ -119,11 +119,11 @@ public final class KeyGroup implements Grant {
         if (keepFor.isPresent()) {
             throw new BadRequestException("keepFor is only for a single key; release this lease without it");
         }
-        return worstOf(
+        return applyToAllAndTakeWorst(
                 member -> member.release(keepFor), BinaryOperator.<ReleaseResult>maxBy(Comparator.naturalOrder()));
     }
 
-    private <T> CompletableFuture<T> worstOf(Function<KeyLease, CompletableFuture<T>> action, BinaryOperator<T> worse) {
+    private <T> CompletableFuture<T> applyToAllAndTakeWorst(Function<KeyLease, CompletableFuture<T>> action, BinaryOperator<T> worse) {
         return members.stream()
                 .map(action)
                 .reduce((one, other) -> one.thenCombine(other, worse))
@@ -131,23 +131,23 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
-    public Runnable report() {
-        List<Runnable> ifUnread = members.stream().map(KeyLease::report).toList();
+    public Runnable trackResponse() {
+        List<Runnable> ifUnread = members.stream().map(KeyLease::trackResponse).toList();
         return () -> ifUnread.forEach(Runnable::run);
     }
 
     @Override
-    public void confirm() {
-        members.forEach(KeyLease::confirm);
+    public void markAcknowledged() {
+        members.forEach(KeyLease::markAcknowledged);
     }
 
     @Override
-    public void giveBack() {
-        members.forEach(KeyLease::giveBack);
+    public void releaseUnacknowledged() {
+        members.forEach(KeyLease::releaseUnacknowledged);
     }
 
     @Override
-    public CompletableFuture<Void> givenBack() {
-        return members.getFirst().givenBack();
+    public CompletableFuture<Void> whenReleasedUnacknowledged() {
+        return members.getFirst().whenReleasedUnacknowledged();
     }
 }

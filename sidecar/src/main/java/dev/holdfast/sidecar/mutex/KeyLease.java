@@ -8,7 +8,7 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * the key before a deadline. When that deadline passes, this process releases the key, so that the next waiter need not
  * wait for the lease to expire.
  *
- * <p>Each change is saved as {@link KeyNote} before a response reports it, so that the next sidecar process can resume
+ * <p>Each change is saved as {@link KeyResumeState} before a response reports it, so that the next sidecar process can resume
  * the key.
  */
 public final class KeyLease implements Grant {
@@ -41,82 +41,82 @@ public final class KeyLease implements Grant {
      * The longest time for which the Redis nodes keep refusing a key after its release. It is limited because no caller
      * can end that time early.
      */
-    public static final Duration LONGEST_KEPT = Duration.ofDays(1);
+    public static final Duration MAX_KEEP_FOR = Duration.ofDays(1);
 
     /**
      * How long a release waits for the observers, which notify the application of the loss before the next holder can
      * acquire the key.
      */
-    private static final Duration OBSERVER_PATIENCE = Duration.ofSeconds(2);
+    private static final Duration OBSERVER_TIMEOUT = Duration.ofSeconds(2);
 
     /** A caller that has not disconnected within this time after a response is assumed to have read it. */
-    private static final Duration READ_WITHIN = Duration.ofSeconds(5);
+    private static final Duration RESPONSE_READ_TIMEOUT = Duration.ofSeconds(5);
 
     private final String id;
-    private final String lock;
-    private final boolean isOneOfSeveral;
+    private final String lockName;
+    private final boolean allowsMultipleHolders;
     private final Key key;
-    private final Terms terms;
+    private final AcquireOptions options;
     private final Caller caller;
-    private final Optional<KeyNote.Group> group;
+    private final Optional<KeyResumeState.GroupRef> group;
     private final Lease lease;
-    private final Supplier<Duration> longestLease;
+    private final Supplier<Duration> maxLeaseDuration;
     private volatile Optional<Duration> maxHold;
-    private final Instant since;
+    private final Instant acquiredAt;
     private final Environment environment;
-    private final Leases leases;
+    private final KeyLeaseRegistry keyLeaseRegistry;
     private final List<Supplier<CompletableFuture<?>>> observers = new CopyOnWriteArrayList<>();
-    private final CompletableFuture<Void> ended = new CompletableFuture<>();
-    private final CompletableFuture<Void> givenBack = new CompletableFuture<>();
+    private final CompletableFuture<Void> whenEnded = new CompletableFuture<>();
+    private final CompletableFuture<Void> whenReleasedUnacknowledged = new CompletableFuture<>();
     /** The number of responses about this key that the application may have read. */
-    private final AtomicInteger reports = new AtomicInteger();
+    private final AtomicInteger possiblyReadResponses = new AtomicInteger();
 
     private volatile boolean isSupervised;
     private Duration leaseDuration;
     private Tick renewedAt;
-    private Environment.@Nullable Timer deadline;
+    private Environment.@Nullable Timer deadlineTimer;
 
-    /** Marks the key as acknowledged {@link #READ_WITHIN} after the last response. */
-    private Environment.@Nullable Timer receipt;
+    /** Marks the key as acknowledged {@link #RESPONSE_READ_TIMEOUT} after the last response. */
+    private Environment.@Nullable Timer acknowledgementTimer;
 
-    private Tick usedAt;
+    private Tick lastUsedAt;
     private boolean atRisk;
 
     /**
      * Whether the application is known to have learned that it holds this key. Always true without {@code autoRenew}.
      */
-    private boolean isKnown;
+    private boolean isAcknowledged;
 
-    /** Whether the application was granted the whole time until its deadline; see {@link #promiseAll}. */
-    private boolean isPromisedAll;
+    /** Whether the application was granted the whole time until its deadline; see {@link #grantValidityUntilDeadline}. */
+    private boolean isGrantedUntilDeadline;
 
-    private Optional<Ending> leaving;
-    private @Nullable Ending ending;
+    private Optional<EndReason> handOverReason;
+    private @Nullable EndReason endReason;
 
     /**
      * Wraps an engine lease that was just acquired or resumed.
      *
-     * @param note the initial state of a new key, or the state that the previous process saved
+     * @param state the initial state of a new key, or the state that the previous process saved
      */
-    KeyLease(Lock lock, Supplier<Duration> longestLease, Key key, KeyNote note, Lease lease, Leases leases) {
-        this.longestLease = longestLease;
+    KeyLease(Lock lock, Supplier<Duration> maxLeaseDuration, Key key, KeyResumeState state, Lease lease, KeyLeaseRegistry keyLeaseRegistry) {
+        this.maxLeaseDuration = maxLeaseDuration;
         this.maxHold = lock.maxHold();
-        this.id = note.id();
-        this.lock = lock.name();
-        this.isOneOfSeveral = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
+        this.id = state.id();
+        this.lockName = lock.name();
+        this.allowsMultipleHolders = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
         this.key = key;
-        this.terms = note.terms();
-        this.caller = note.caller();
-        this.group = note.group();
+        this.options = state.options();
+        this.caller = state.caller();
+        this.group = state.group();
         this.lease = lease;
-        this.since = note.since();
-        this.leases = leases;
-        this.leaseDuration = note.leaseDuration();
-        this.environment = leases.environment();
-        this.renewedAt = note.renewedAt();
-        this.usedAt = environment.now();
-        this.isKnown = note.isKnown();
-        this.leaving = note.leaving();
+        this.acquiredAt = state.acquiredAt();
+        this.keyLeaseRegistry = keyLeaseRegistry;
+        this.leaseDuration = state.leaseDuration();
+        this.environment = keyLeaseRegistry.environment();
+        this.renewedAt = state.renewedAt();
+        this.lastUsedAt = environment.now();
+        this.isAcknowledged = state.isAcknowledged();
+        this.handOverReason = state.handOverReason();
     }
 
     @Override
@@ -126,7 +126,7 @@ public final class KeyLease implements Grant {
 
     @Override
     public String lock() {
-        return lock;
+        return lockName;
     }
 
     public Key key() {
@@ -134,12 +134,12 @@ public final class KeyLease implements Grant {
     }
 
     public boolean autoRenew() {
-        return terms.autoRenew();
+        return options.autoRenew();
     }
 
     @Override
-    public Terms terms() {
-        return terms;
+    public AcquireOptions options() {
+        return options;
     }
 
     @Override
@@ -148,30 +148,30 @@ public final class KeyLease implements Grant {
     }
 
     /** Whether the application has neither acquired nor renewed the key for this time. */
-    synchronized boolean isUnusedFor(Duration time) {
+    synchronized boolean isUnrenewedFor(Duration time) {
         return environment.now().mostSince(renewedAt) > time.toNanos();
     }
 
     /** The time since the last response about this key, or since this process resumed it. */
     public synchronized Duration idleFor() {
-        return Duration.ofNanos(environment.now().leastSince(usedAt));
+        return Duration.ofNanos(environment.now().leastSince(lastUsedAt));
     }
 
     /**
      * Releases the key once its granted validity has ended. Call it when the process that acquired the key has died.
      */
     public void abandon() {
-        handOver(Ending.ABANDONED);
+        handOver(EndReason.ABANDONED);
     }
 
     @Override
-    public Instant since() {
-        return since;
+    public Instant acquiredAt() {
+        return acquiredAt;
     }
 
     /** The zero-based slot of this holder of the key; empty if the key can have only one holder. */
     public Optional<Integer> slot() {
-        return isOneOfSeveral ? Optional.of(lease.slot()) : Optional.empty();
+        return allowsMultipleHolders ? Optional.of(lease.slot()) : Optional.empty();
     }
 
     /** The fencing token, which is greater than that of any earlier holder of this key and slot, and less than 2^53. */
@@ -180,14 +180,14 @@ public final class KeyLease implements Grant {
     }
 
     @Override
-    public synchronized Duration promise() {
-        return promise(untilDeadline());
+    public synchronized Duration grantValidity() {
+        return grantValidity(timeUntilDeadline());
     }
 
-    synchronized Duration promise(Duration atMost) {
-        usedAt = environment.now();
-        Duration own = untilDeadline();
-        return ending == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
+    synchronized Duration grantValidity(Duration atMost) {
+        lastUsedAt = environment.now();
+        Duration own = timeUntilDeadline();
+        return endReason == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
     }
 
     /** The lock's current {@code maxHold}; empty if it has none. */
@@ -196,7 +196,7 @@ public final class KeyLease implements Grant {
     }
 
     /** The group of keys with which this key was acquired; empty if it was acquired alone. */
-    Optional<KeyNote.Group> group() {
+    Optional<KeyResumeState.GroupRef> group() {
         return group;
     }
 
@@ -207,38 +207,38 @@ public final class KeyLease implements Grant {
      *
      * @return false if the key is no longer held
      */
-    public synchronized boolean promiseAll() {
-        boolean isPromised = promise().isPositive() && lease.promiseAll(untilDeadline());
-        isPromisedAll |= isPromised;
+    public synchronized boolean grantValidityUntilDeadline() {
+        boolean isPromised = grantValidity().isPositive() && lease.promiseAll(timeUntilDeadline());
+        isGrantedUntilDeadline |= isPromised;
         return isPromised;
     }
 
     /**
-     * How long from now the key is certain to be held; zero if it is not held. Unlike {@link #promise()}, this grants
+     * How long from now the key is certain to be held; zero if it is not held. Unlike {@link #grantValidity()}, this grants
      * no validity, so no hand-over waits for it.
      */
     public synchronized Duration validFor() {
-        if (ending != null) {
+        if (endReason != null) {
             return Duration.ZERO;
         }
         Duration valid = lease.validFor();
-        Duration own = untilDeadline();
+        Duration own = timeUntilDeadline();
         return own.compareTo(valid) < 0 ? own : valid;
     }
 
     /** Whether renewals fail and less than half of the lease is left. */
     public synchronized boolean isAtRisk() {
-        return atRisk && ending == null;
+        return atRisk && endReason == null;
     }
 
     @Override
-    public synchronized Optional<Ending> ending() {
-        return ending == null && !validFor().isPositive() ? Optional.of(lateEnding()) : Optional.ofNullable(ending);
+    public synchronized Optional<EndReason> endReason() {
+        return endReason == null && !validFor().isPositive() ? Optional.of(expiryReason()) : Optional.ofNullable(endReason);
     }
 
     @Override
-    public CompletableFuture<Void> ended() {
-        return ended.copy();
+    public CompletableFuture<Void> whenEnded() {
+        return whenEnded.copy();
     }
 
     /**
@@ -250,95 +250,95 @@ public final class KeyLease implements Grant {
     }
 
     @Override
-    public synchronized CompletableFuture<Renewal> renew(Optional<Duration> longer) {
+    public synchronized CompletableFuture<Renewal> renew(Optional<Duration> newLeaseDuration) {
         if (!validFor().isPositive()) {
             return CompletableFuture.completedFuture(new Renewal.Lost());
         }
-        Duration longest = longestLease.get();
-        if (longer.filter(asked -> asked.compareTo(longest) > 0).isPresent()) {
+        Duration maxDuration = maxLeaseDuration.get();
+        if (newLeaseDuration.filter(asked -> asked.compareTo(maxDuration) > 0).isPresent()) {
             throw new BadRequestException(
-                    "leaseDuration " + DurationText.format(longer.get())
-                            + " is above the maxLeaseDuration " + DurationText.format(longest)
+                    "leaseDuration " + DurationText.format(newLeaseDuration.get())
+                            + " is above the maxLeaseDuration " + DurationText.format(maxDuration)
                             + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key");
         }
         // The limit may have been lowered since the last request.
-        Duration allowed = Collections.min(List.of(longer.orElse(leaseDuration), longest));
+        Duration allowed = Collections.min(List.of(newLeaseDuration.orElse(leaseDuration), maxDuration));
         CompletableFuture<Renewal> renewal = BadRequestException.ifRefused(() -> lease.renew(allowed));
-        leaseDuration = longer.orElse(leaseDuration);
+        leaseDuration = newLeaseDuration.orElse(leaseDuration);
         renewedAt = environment.now();
         save();
-        watch();
+        scheduleDeadline();
         return renewal;
     }
 
     @Override
     public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
         return end(
-                Ending.RELEASED,
+                EndReason.RELEASED,
                 keepFor.isPresent(),
                 () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
     }
 
     /** Like {@link #release}, but the next holder waits for {@code lockDelay}. */
     public CompletableFuture<ReleaseResult> releaseAfterKill() {
-        return end(Ending.RELEASED, false, () -> lease.release("", Departure.VANISHED));
+        return end(EndReason.RELEASED, false, () -> lease.release("", Departure.VANISHED));
     }
 
     /**
      * Records that holdfast-run is responsible for releasing this key. If the key ends without such a release, the
      * program is assumed to have been killed, and the next holder waits for {@code lockDelay}.
      */
-    public void supervise() {
+    public void markSupervised() {
         isSupervised = true;
     }
 
     @Override
-    public Runnable report() {
-        reports.incrementAndGet();
+    public Runnable trackResponse() {
+        possiblyReadResponses.incrementAndGet();
         AtomicBoolean isUnread = new AtomicBoolean();
-        confirmLaterUnless(isUnread);
+        scheduleAcknowledgement(isUnread);
         return () -> {
-            if (!isUnread.getAndSet(true) && reports.decrementAndGet() == 0) {
-                giveBack();
+            if (!isUnread.getAndSet(true) && possiblyReadResponses.decrementAndGet() == 0) {
+                releaseUnacknowledged();
             }
         };
     }
 
-    private synchronized void confirmLaterUnless(AtomicBoolean isUnread) {
-        if (!isKnown && ending == null) {
-            cancel(receipt);
-            receipt = environment.after(READ_WITHIN.toNanos(), () -> {
+    private synchronized void scheduleAcknowledgement(AtomicBoolean isUnread) {
+        if (!isAcknowledged && endReason == null) {
+            cancel(acknowledgementTimer);
+            acknowledgementTimer = environment.after(RESPONSE_READ_TIMEOUT.toNanos(), () -> {
                 if (!isUnread.get()) {
-                    confirm();
+                    markAcknowledged();
                 }
             });
         }
     }
 
     @Override
-    public synchronized void confirm() {
-        if (!isKnown) {
-            isKnown = true;
-            cancel(receipt);
+    public synchronized void markAcknowledged() {
+        if (!isAcknowledged) {
+            isAcknowledged = true;
+            cancel(acknowledgementTimer);
             save();
         }
     }
 
     synchronized void save() {
-        if (ending == null) {
-            lease.save(new KeyNote(id, terms, caller, since, leaseDuration, renewedAt, isKnown, leaving, group).text());
+        if (endReason == null) {
+            lease.save(new KeyResumeState(id, options, caller, acquiredAt, leaseDuration, renewedAt, isAcknowledged, handOverReason, group).serialize());
         }
     }
 
     /** Continues a lease that the previous sidecar process saved, or starts its hand-over if it cannot continue. */
     void resume() {
-        reports.incrementAndGet(); // The application may have read a response of the previous process.
-        Optional<Ending> why;
+        possiblyReadResponses.incrementAndGet(); // The application may have read a response of the previous process.
+        Optional<EndReason> reason;
         synchronized (this) {
-            isPromisedAll = caller.kind() == Caller.Kind.OWNER;
-            why = caller.kind() == Caller.Kind.STREAM ? Optional.of(Ending.RESTARTED) : leaving;
+            isGrantedUntilDeadline = caller.kind() == Caller.Kind.OWNER;
+            reason = caller.kind() == Caller.Kind.STREAM ? Optional.of(EndReason.RESTARTED) : handOverReason;
         }
-        why.ifPresentOrElse(this::handOver, this::awaitCaller);
+        reason.ifPresentOrElse(this::handOver, this::handOverUnlessCallerReturns);
     }
 
     /**
@@ -346,98 +346,98 @@ public final class KeyLease implements Grant {
      * process could not tell whether the caller read its response, and if it did not, the key would be renewed forever.
      * A caller that relies on the key sends a request within that time, because no response grants more validity.
      */
-    private synchronized void awaitCaller() {
-        if (!isKnown && ending == null) {
+    private synchronized void handOverUnlessCallerReturns() {
+        if (!isAcknowledged && endReason == null) {
             environment.after(leaseDuration.toNanos(), () -> {
-                if (reports.get() > 1) { // The request was retried, but that response may go unread too.
-                    awaitCaller();
-                } else if (!isKnown()) {
-                    givenBack.complete(null);
-                    handOver(Ending.RESTARTED);
+                if (possiblyReadResponses.get() > 1) { // The request was retried, but that response may go unread too.
+                    handOverUnlessCallerReturns();
+                } else if (!isAcknowledged()) {
+                    whenReleasedUnacknowledged.complete(null);
+                    handOver(EndReason.RESTARTED);
                 }
             });
         }
     }
 
-    private synchronized boolean isKnown() {
-        return isKnown;
+    private synchronized boolean isAcknowledged() {
+        return isAcknowledged;
     }
 
     @Override
-    public void giveBack() {
-        givenBack.complete(null);
-        end(Ending.RELEASED, false, () -> lease.release("", Departure.UNREPORTED));
+    public void releaseUnacknowledged() {
+        whenReleasedUnacknowledged.complete(null);
+        end(EndReason.RELEASED, false, () -> lease.release("", Departure.UNREPORTED));
     }
 
     @Override
-    public CompletableFuture<Void> givenBack() {
-        return givenBack.copy();
+    public CompletableFuture<Void> whenReleasedUnacknowledged() {
+        return whenReleasedUnacknowledged.copy();
     }
 
     /** Stops extending the validity, and releases the key when the validity granted so far has ended. */
-    void handOver(Ending why) {
+    void handOver(EndReason reason) {
         // This call may be delayed. If the application's deadline has passed by now, the lease ends as expired or lost,
         // as if the application had crashed.
-        Ending truly = validFor().isPositive() ? why : lateEnding();
+        EndReason actualReason = validFor().isPositive() ? reason : expiryReason();
         synchronized (this) {
-            leaving = Optional.of(truly);
+            handOverReason = Optional.of(actualReason);
             save();
         }
-        lease.stopPromising().thenRun(() -> end(truly));
+        lease.stopPromising().thenRun(() -> end(actualReason));
     }
 
-    CompletableFuture<ReleaseResult> end(Ending why) {
-        Duration kept = why == Ending.STOPPED ? keptAfterStop() : Duration.ZERO;
+    CompletableFuture<ReleaseResult> end(EndReason reason) {
+        Duration kept = reason == EndReason.STOPPED ? keepForAfterStop() : Duration.ZERO;
         if (kept.toMillis() > 0) {
-            return end(why, true, () -> lease.releaseAndKeep(kept));
+            return end(reason, true, () -> lease.releaseAndKeep(kept));
         }
         // Decide whether the next holder must wait for lockDelay. A query of an application that has exited may still
         // be running, and rely on validity that this release cuts short.
         boolean isVanished = isSupervised
-                || (why == Ending.STOPPED && lease.promisedFor().isPositive())
-                || why == Ending.EXPIRED
-                || why == Ending.LOST
-                || why == Ending.ABANDONED
-                || why == Ending.RESTARTED;
-        return end(why, false, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
+                || (reason == EndReason.STOPPED && lease.promisedFor().isPositive())
+                || reason == EndReason.EXPIRED
+                || reason == EndReason.LOST
+                || reason == EndReason.ABANDONED
+                || reason == EndReason.RESTARTED;
+        return end(reason, false, () -> lease.release("", isVanished ? Departure.VANISHED : Departure.IN_ORDER));
     }
 
     /**
      * How long the Redis nodes keep refusing the key after this process stops. As in Dapr, a key that was locked with
      * an owner name outlives its pod. Applications that never unlock rely on that to run a job only once per period.
      */
-    private synchronized Duration keptAfterStop() {
-        Duration left = isPromisedAll ? untilDeadline() : Duration.ZERO;
-        return left.compareTo(LONGEST_KEPT) < 0 ? left : LONGEST_KEPT;
+    private synchronized Duration keepForAfterStop() {
+        Duration left = isGrantedUntilDeadline ? timeUntilDeadline() : Duration.ZERO;
+        return left.compareTo(MAX_KEEP_FOR) < 0 ? left : MAX_KEEP_FOR;
     }
 
     /**
      * Ends the lease unless it has already ended, notifies the observers, and then releases the key on the Redis nodes.
      *
-     * @param isKept whether the release has a {@code keepFor}
+     * @param hasKeepFor whether the release has a {@code keepFor}
      */
     private CompletableFuture<ReleaseResult> end(
-            Ending why, boolean isKept, Supplier<CompletableFuture<Boolean>> release) {
+            EndReason reason, boolean hasKeepFor, Supplier<CompletableFuture<Boolean>> release) {
         boolean held;
-        Ending truly;
+        EndReason actualReason;
         synchronized (this) {
-            if (ending != null) {
+            if (endReason != null) {
                 return CompletableFuture.completedFuture(ReleaseResult.NOT_HELD);
             }
             held = validFor().isPositive();
-            boolean late = !held && (why == Ending.RELEASED || why == Ending.STOPPED);
-            truly = late ? lateEnding() : why;
+            boolean late = !held && (reason == EndReason.RELEASED || reason == EndReason.STOPPED);
+            actualReason = late ? expiryReason() : reason;
             // Stop saving the lease, so that the next process cannot resume a key whose end was reported. With keepFor,
             // keep saving: the engine replaces the saved lease with the keepFor, which must not be lost.
-            if (!isKept) {
+            if (!hasKeepFor) {
                 lease.stopSaving();
             }
-            ending = truly;
-            cancel(deadline);
-            cancel(receipt);
+            endReason = actualReason;
+            cancel(deadlineTimer);
+            cancel(acknowledgementTimer);
         }
-        leases.ended(this, truly);
-        ended.complete(null);
+        keyLeaseRegistry.onKeyEnded(this, actualReason);
+        whenEnded.complete(null);
         return notifyObservers()
                 .thenCompose(_ -> release.get())
                 .thenApply(isConfirmed -> !held
@@ -446,21 +446,21 @@ public final class KeyLease implements Grant {
     }
 
     /** Applies the changed settings of the lock. */
-    void change(Lock now) {
-        maxHold = now.maxHold();
-        lease.limit(now.maxHold());
-        if (lease.slot() >= now.holders()) {
-            handOver(Ending.FEWER_HOLDERS);
+    void applySettings(Lock updated) {
+        maxHold = updated.maxHold();
+        lease.limit(updated.maxHold());
+        if (lease.slot() >= updated.holders()) {
+            handOver(EndReason.FEWER_HOLDERS);
         }
     }
 
     /**
      * Schedules or reschedules the timer for the application's renewal deadline. Does nothing with {@code autoRenew}.
      */
-    synchronized void watch() {
-        if (!terms.autoRenew() && ending == null) {
-            cancel(deadline);
-            deadline = environment.after(Math.max(1, untilDeadline().toNanos()), this::onDeadline);
+    synchronized void scheduleDeadline() {
+        if (!options.autoRenew() && endReason == null) {
+            cancel(deadlineTimer);
+            deadlineTimer = environment.after(Math.max(1, timeUntilDeadline().toNanos()), this::onDeadline);
         }
     }
 
@@ -470,23 +470,23 @@ public final class KeyLease implements Grant {
         }
     }
 
-    void on(LeaseEvent event) {
+    void onLeaseEvent(LeaseEvent event) {
         switch (event) {
-            case LeaseEvent.AtRisk _ -> risk(true);
-            case LeaseEvent.Recovered _ -> risk(false);
-            case LeaseEvent.Overdue _ -> handOver(Ending.MAX_HOLD);
-            case LeaseEvent.Ended _ -> end(Ending.LOST);
+            case LeaseEvent.AtRisk _ -> setAtRisk(true);
+            case LeaseEvent.Recovered _ -> setAtRisk(false);
+            case LeaseEvent.Overdue _ -> handOver(EndReason.MAX_HOLD);
+            case LeaseEvent.Ended _ -> end(EndReason.LOST);
         }
     }
 
     /** Why the validity has run out: the application missed its deadline, or the engine lost the lease. */
-    private Ending lateEnding() {
-        return lease.isHeld() ? Ending.EXPIRED : Ending.LOST;
+    private EndReason expiryReason() {
+        return lease.isHeld() ? EndReason.EXPIRED : EndReason.LOST;
     }
 
-    private Duration untilDeadline() {
+    private Duration timeUntilDeadline() {
         long passed = environment.now().mostSince(renewedAt);
-        return terms.autoRenew()
+        return options.autoRenew()
                 ? Duration.ofNanos(Long.MAX_VALUE)
                 : Duration.ofNanos(Math.max(0, leaseDuration.toNanos() - passed));
     }
@@ -494,19 +494,19 @@ public final class KeyLease implements Grant {
     private void onDeadline() {
         boolean over;
         synchronized (this) {
-            over = !untilDeadline().isPositive();
+            over = !timeUntilDeadline().isPositive();
             if (!over) {
-                watch();
+                scheduleDeadline();
             }
         }
         if (over) {
-            handOver(Ending.EXPIRED); // An earlier response may have granted validity beyond the deadline.
+            handOver(EndReason.EXPIRED); // An earlier response may have granted validity beyond the deadline.
         }
     }
 
-    private void risk(boolean now) {
+    private void setAtRisk(boolean isAtRisk) {
         synchronized (this) {
-            atRisk = now;
+            atRisk = isAtRisk;
         }
         notifyObservers();
     }
@@ -516,7 +516,7 @@ public final class KeyLease implements Grant {
             return CompletableFuture.completedFuture(null);
         }
         return CompletableFuture.allOf(observers.stream().map(Supplier::get).toArray(CompletableFuture[]::new))
-                .orTimeout(OBSERVER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .orTimeout(OBSERVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .handle((_, _) -> null);
     }
 
@@ -531,7 +531,7 @@ public final class KeyLease implements Grant {
     }
 
     /** Why a key's lease has ended. The constant names appear in saved state, responses and metrics. */
-    public enum Ending {
+    public enum EndReason {
         /** The application released the key, or closed the stream that held it. */
         RELEASED,
         /** The application did not renew the key before its deadline. */
@@ -553,7 +553,7 @@ public final class KeyLease implements Grant {
         RESTARTED;
 
         /** The name of this reason in responses and metrics, such as {@code max-hold}. */
-        public String reason() {
+        public String label() {
             return name().toLowerCase(Locale.ROOT).replace('_', '-');
         }
     }

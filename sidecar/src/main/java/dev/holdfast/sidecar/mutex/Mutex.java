@@ -34,26 +34,26 @@ public final class Mutex {
 
     private final Redlock redlock;
     private volatile Lock lock;
-    private final Leases leases;
-    private volatile Duration longestLease;
+    private final KeyLeaseRegistry keyLeaseRegistry;
+    private volatile Duration maxLeaseDuration;
 
     /**
      * Creates a lock whose keys applications can acquire.
      *
      * @param lock its name and its settings, which apply to each key
-     * @param longestLease the {@code maxLeaseDuration} of the lock, or else of the node set
+     * @param maxLeaseDuration the {@code maxLeaseDuration} of the lock, or else of the node set
      * @throws IllegalArgumentException if the lock's durations do not fit each other or the node set
      */
-    public Mutex(Redlock redlock, Lock lock, Leases leases, Duration longestLease) {
+    public Mutex(Redlock redlock, Lock lock, KeyLeaseRegistry keyLeaseRegistry, Duration maxLeaseDuration) {
         redlock.check(lock);
-        this.longestLease = longestLease;
+        this.maxLeaseDuration = maxLeaseDuration;
         this.redlock = redlock;
         this.lock = lock;
-        this.leases = leases;
+        this.keyLeaseRegistry = keyLeaseRegistry;
     }
 
     /** The lock's name. */
-    public String lock() {
+    public String lockName() {
         return lock.name();
     }
 
@@ -63,15 +63,15 @@ public final class Mutex {
      *
      * @throws IllegalArgumentException if the settings do not fit each other or the node set. Then nothing changes
      */
-    public void change(Lock terms) {
-        redlock.check(terms);
-        lock = terms;
-        leases.held().stream().filter(held -> held.lock().equals(terms.name())).forEach(held -> held.change(terms));
+    public void applySettings(Lock updated) {
+        redlock.check(updated);
+        lock = updated;
+        keyLeaseRegistry.heldLeases().stream().filter(held -> held.lock().equals(updated.name())).forEach(held -> held.applySettings(updated));
     }
 
     /** Sets the maximum lease duration for later requests. A lease that is already held keeps its duration. */
-    public void limitLeases(Duration longest) {
-        longestLease = longest;
+    public void setMaxLeaseDuration(Duration maxDuration) {
+        maxLeaseDuration = maxDuration;
     }
 
     /** The default duration of a key's lease. */
@@ -80,8 +80,8 @@ public final class Mutex {
     }
 
     /** The maximum lease duration that a caller can get. */
-    public Duration longestLease() {
-        return longestLease;
+    public Duration maxLeaseDuration() {
+        return maxLeaseDuration;
     }
 
     /** The current reading of the engine's clocks, for measuring elapsed time. */
@@ -95,7 +95,7 @@ public final class Mutex {
     }
 
     /** The current status of each Redis node, ordered by node index. */
-    public List<NodeStatus> nodes() {
+    public List<NodeStatus> nodeStatuses() {
         return redlock.nodeStatus();
     }
 
@@ -111,14 +111,14 @@ public final class Mutex {
 
     /** Whether this process is stopping, and acquires no more keys. */
     public boolean isStopping() {
-        return leases.isStopping();
+        return keyLeaseRegistry.isStopping();
     }
 
     /** Reads the key's current holder in each slot from a quorum of Redis nodes. */
     public CompletableFuture<List<Inspection>> inspect(Key key) {
-        Lock of = lockOf(key, lock.leaseDuration());
-        List<CompletableFuture<Inspection>> slots = IntStream.range(0, of.holders())
-                .mapToObj(slot -> redlock.inspect(of, slot))
+        Lock keyLock = engineLockFor(key, lock.leaseDuration());
+        List<CompletableFuture<Inspection>> slots = IntStream.range(0, keyLock.holders())
+                .mapToObj(slot -> redlock.inspect(keyLock, slot))
                 .toList();
         return CompletableFuture.allOf(slots.toArray(CompletableFuture[]::new))
                 .thenApply(_ -> slots.stream().map(CompletableFuture::join).toList());
@@ -134,28 +134,28 @@ public final class Mutex {
      *
      * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
-    public CompletableFuture<Outcome> acquire(Key key, Terms terms, Caller caller) {
-        Lock asked = lock;
+    public CompletableFuture<Outcome> acquire(Key key, AcquireOptions options, Caller caller) {
+        Lock settingsAtRequest = lock;
         boolean spansLeases =
-                caller.kind() == Caller.Kind.OWNER && terms.leaseDuration().compareTo(longestLease) > 0;
-        Lock of = lockOf(key, spansLeases ? longestLease : terms.leaseDuration());
-        BadRequestException.ifRefused(() -> redlock.check(of));
-        if (leases.isStopping()) {
+                caller.kind() == Caller.Kind.OWNER && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
+        Lock keyLock = engineLockFor(key, spansLeases ? maxLeaseDuration : options.leaseDuration());
+        BadRequestException.ifRefused(() -> redlock.check(keyLock));
+        if (keyLeaseRegistry.isStopping()) {
             return CompletableFuture.completedFuture(new Outcome.Stopping());
         }
-        if (!leases.reserve(1)) {
-            return CompletableFuture.completedFuture(new Outcome.Full(leases.most()));
+        if (!keyLeaseRegistry.tryAcquirePermits(1)) {
+            return CompletableFuture.completedFuture(new Outcome.LimitReached(keyLeaseRegistry.maxKeys()));
         }
         CompletableFuture<Outcome> result = new CompletableFuture<>();
         AtomicBoolean decided = new AtomicBoolean();
-        Contender contender = redlock.contend(of, terms.patience(), new Listener(acquisition -> {
+        Contender contender = redlock.contend(keyLock, options.waitTimeout(), new AcquisitionListener(acquisition -> {
             decided.set(true);
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                KeyLease held = keep(asked, key, leases.newNote(terms, caller, Optional.empty()), lease);
-                report(held, result);
+                KeyLease held = registerLease(settingsAtRequest, key, keyLeaseRegistry.newResumeState(options, caller, Optional.empty()), lease);
+                completeAcquisition(held, result);
                 return held;
             }
-            leases.giveUp();
+            keyLeaseRegistry.releasePermit();
             result.complete(new Outcome.Refused(acquisition));
             return null;
         }));
@@ -164,7 +164,7 @@ public final class Mutex {
                 contender.withdraw();
             }
         });
-        leases.refuseOnStop(result);
+        keyLeaseRegistry.rejectOnStop(result);
         contender.start();
         return result;
     }
@@ -176,45 +176,45 @@ public final class Mutex {
      * @throws BadRequestException if the lock allows several holders, or if the lease duration or the number of keys is
      *     out of range. The message says what is allowed
      */
-    public CompletableFuture<Outcome> acquireAll(List<Key> keys, Terms terms, Caller caller) {
-        Lock asked = lock;
+    public CompletableFuture<Outcome> acquireAll(List<Key> keys, AcquireOptions options, Caller caller) {
+        Lock settingsAtRequest = lock;
         SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
-        for (Key key : KeyGroup.sorted(keys)) {
-            Lock of = lockOf(key, terms.leaseDuration());
-            BadRequestException.ifRefused(() -> redlock.check(of));
-            if (of.holders() > 1) {
-                throw new BadRequestException("lock \"" + lock() + "\" has " + of.holders()
+        for (Key key : KeyGroup.inAcquisitionOrder(keys)) {
+            Lock keyLock = engineLockFor(key, options.leaseDuration());
+            BadRequestException.ifRefused(() -> redlock.check(keyLock));
+            if (keyLock.holders() > 1) {
+                throw new BadRequestException("lock \"" + lockName() + "\" has " + keyLock.holders()
                         + " holders for each key; several keys at once need a lock with holders: 1");
             }
-            locks.put(key, of);
+            locks.put(key, keyLock);
         }
         return new GroupAcquisition(
-                        redlock, leases, locks, terms, caller, (key, note, lease) -> keep(asked, key, note, lease))
+                        redlock, keyLeaseRegistry, locks, options, caller, (key, state, lease) -> registerLease(settingsAtRequest, key, state, lease))
                 .start();
     }
 
     /**
      * Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer.
      *
-     * @param asked the lock's settings at the time of the request
+     * @param settingsAtRequest the lock's settings at the time of the request
      */
-    private KeyLease keep(Lock asked, Key key, KeyNote note, Lease lease) {
-        KeyLease held = new KeyLease(asked, this::longestLease, key, note, lease, leases);
+    private KeyLease registerLease(Lock settingsAtRequest, Key key, KeyResumeState state, Lease lease) {
+        KeyLease held = new KeyLease(settingsAtRequest, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
         held.save();
-        leases.add(held);
-        held.watch();
-        if (!lock.equals(asked)) { // The settings changed while the caller was waiting.
-            held.change(lock);
+        keyLeaseRegistry.add(held);
+        held.scheduleDeadline();
+        if (!lock.equals(settingsAtRequest)) { // The settings changed while the caller was waiting.
+            held.applySettings(lock);
         }
         return held;
     }
 
-    private void report(KeyLease held, CompletableFuture<Outcome> result) {
-        if (leases.isStopping()) {
-            held.end(KeyLease.Ending.STOPPED); // It was registered too late to be released with the other keys.
+    private void completeAcquisition(KeyLease held, CompletableFuture<Outcome> result) {
+        if (keyLeaseRegistry.isStopping()) {
+            held.end(KeyLease.EndReason.STOPPED); // It was registered too late to be released with the other keys.
             result.complete(new Outcome.Stopping());
         } else if (!result.complete(new Outcome.Acquired(held))) {
-            held.giveBack();
+            held.releaseUnacknowledged();
         }
     }
 
@@ -231,39 +231,39 @@ public final class Mutex {
                 .map(saved -> resume(saved, saved.lock().substring(prefix.length())))
                 .toList();
         CompletableFuture<Void> groups = CompletableFuture.allOf(keys.toArray(CompletableFuture[]::new))
-                .thenRun(() -> leases.resumeGroups(lock()));
+                .thenRun(() -> keyLeaseRegistry.resumeGroups(lockName()));
         return keys.stream().map(key -> groups.thenCompose(_ -> key)).toList();
     }
 
-    private CompletableFuture<Boolean> resume(SavedLeases.Entry saved, String stored) {
-        Lock now = lock;
+    private CompletableFuture<Boolean> resume(SavedLeases.Entry saved, String encodedKey) {
+        Lock settings = lock;
         CompletableFuture<Boolean> resumed = new CompletableFuture<>();
         try {
-            Key key = Key.ofStored(stored);
-            KeyNote note = KeyNote.parse(saved.note());
+            Key key = Key.fromEncoded(encodedKey);
+            KeyResumeState state = KeyResumeState.parse(saved.note());
             Contender contender =
-                    redlock.resume(lockOf(key, saved.leaseDuration()), saved.slot(), new Listener(result -> {
+                    redlock.resume(engineLockFor(key, saved.leaseDuration()), saved.slot(), new AcquisitionListener(result -> {
                         if (!(result instanceof Acquisition.Acquired(var lease))) {
-                            leases.giveUp();
+                            keyLeaseRegistry.releasePermit();
                             resumed.complete(false);
                             return null;
                         }
-                        KeyLease held = new KeyLease(now, this::longestLease, key, note, lease, leases);
-                        leases.addResumed(held);
-                        held.watch();
+                        KeyLease held = new KeyLease(settings, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
+                        keyLeaseRegistry.addResumed(held);
+                        held.scheduleDeadline();
                         held.resume();
-                        held.change(now);
+                        held.applySettings(settings);
                         resumed.complete(true);
                         return held;
                     }));
-            if (!leases.reserve(1)) {
-                throw new IllegalArgumentException("more than " + leases.most() + " keys are saved");
+            if (!keyLeaseRegistry.tryAcquirePermits(1)) {
+                throw new IllegalArgumentException("more than " + keyLeaseRegistry.maxKeys() + " keys are saved");
             }
             contender.start();
         } catch (IllegalArgumentException e) {
             log.atWarn()
-                    .addKeyValue("lock", now.name())
-                    .addKeyValue("key", stored)
+                    .addKeyValue("lock", settings.name())
+                    .addKeyValue("key", encodedKey)
                     .addKeyValue("reason", e.getMessage())
                     .log("a saved key cannot be resumed; it is free when its lease expires");
             resumed.complete(false);
@@ -271,19 +271,19 @@ public final class Mutex {
         return resumed;
     }
 
-    private Lock lockOf(Key key, Duration leaseDuration) {
-        Lock now = lock;
-        String name = now.name() + '/' + key.stored(); // The engine checks the name's length.
+    private Lock engineLockFor(Key key, Duration leaseDuration) {
+        Lock settings = lock;
+        String name = settings.name() + '/' + key.encoded(); // The engine checks the name's length.
         return BadRequestException.ifRefused(
-                () -> new Lock(name, leaseDuration, now.lockDelay(), now.maxHold(), now.holders(), false));
+                () -> new Lock(name, leaseDuration, settings.lockDelay(), settings.maxHold(), settings.holders(), false));
     }
 
     /** Turns an acquisition's result into a {@link KeyLease}, and forwards the later lease events to it. */
-    private static final class Listener implements Contender.Listener {
+    private static final class AcquisitionListener implements Contender.Listener {
         private final Function<Acquisition, @Nullable KeyLease> onResult;
         private @Nullable KeyLease held;
 
-        Listener(Function<Acquisition, @Nullable KeyLease> onResult) {
+        AcquisitionListener(Function<Acquisition, @Nullable KeyLease> onResult) {
             this.onResult = onResult;
         }
 
@@ -295,7 +295,7 @@ public final class Mutex {
         @Override
         public void onLease(LeaseEvent event) {
             if (held != null) {
-                held.on(event);
+                held.onLeaseEvent(event);
             }
         }
     }
@@ -304,13 +304,13 @@ public final class Mutex {
      * The options of a request to acquire a key.
      *
      * @param leaseDuration if this process crashes, the lease expires after this time at most
-     * @param patience how long to wait while another caller holds the key. Zero tries once.
+     * @param waitTimeout how long to wait while another caller holds the key. Zero tries once.
      *     {@code Contender.WHILE_VANISHED} waits only while that holder appears to have crashed
      * @param autoRenew if false, the application must renew within {@code leaseDuration}, or it loses the key. If true,
      *     this process renews the key until the application releases it, {@code maxHold} is reached, or no application
      *     container is running
      */
-    public record Terms(Duration leaseDuration, Duration patience, boolean autoRenew) {}
+    public record AcquireOptions(Duration leaseDuration, Duration waitTimeout, boolean autoRenew) {}
 
     /** The result of a request to acquire one or several keys. */
     public sealed interface Outcome {
@@ -328,7 +328,7 @@ public final class Mutex {
         record KeyRefused(Key key, Acquisition reason) implements Outcome {}
 
         /** This process has reached its limit of keys that it holds or waits for. */
-        record Full(int most) implements Outcome {}
+        record LimitReached(int maxKeys) implements Outcome {}
 
         /** This process is stopping. */
         record Stopping() implements Outcome {}

@@ -6,7 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryIteratorException;
@@ -63,7 +63,7 @@ record SharedMemory(Path directory, String podUid) {
      * no more is reserved than the locks can use.
      */
     static int sizeFor(List<LockConfig> locks) {
-        int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? Leases.MOST : 0;
+        int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? KeyLeaseRegistry.MAX_KEYS : 0;
         int others = locks.stream()
                 .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MOST_SHARDS : 1)
                 .sum();

@@ -12,7 +12,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -48,7 +48,7 @@ class BadRequestTest {
 
     private final Vertx vertx = Vertx.vertx();
     private final SystemEnvironment system = new SystemEnvironment();
-    private final Leases leases = new Leases(system, Clock.systemUTC(), (_, _) -> {});
+    private final KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {});
     private RedisCluster cluster;
     private int port;
 
@@ -62,7 +62,7 @@ class BadRequestTest {
                         Lock.named("shared", ofSeconds(2)).withHolders(2),
                         new Lock("bounded", ofSeconds(2), ofSeconds(0), Optional.of(ofSeconds(3)), true))
                 .stream()
-                .map(lock -> new Mutex(redlock, lock, leases, ofSeconds(10)))
+                .map(lock -> new Mutex(redlock, lock, keyLeaseRegistry, ofSeconds(10)))
                 .toList();
         port = portOf(new ApiServer(
                         vertx,
@@ -70,14 +70,14 @@ class BadRequestTest {
                         List.of(new Election(redlock, Lock.named("payments", ofSeconds(2)))),
                         mutexes,
                         List.of(new Shards(redlock, Lock.named("jobs", ofSeconds(2)), 4, "", system)),
-                        leases,
+                        keyLeaseRegistry,
                         ApiServer.WorkerSettings.DEFAULT)
                 .listen(0));
     }
 
     @AfterAll
     void stop() throws Exception {
-        leases.close();
+        keyLeaseRegistry.close();
         vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         cluster.close();
     }

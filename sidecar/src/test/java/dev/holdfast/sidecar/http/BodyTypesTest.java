@@ -20,7 +20,7 @@ class BodyTypesTest extends TwoPods {
 
     @AfterEach
     void releaseAll() {
-        pods.leases.held().forEach(lease -> lease.release(Optional.empty()).join());
+        pods.keyLeaseRegistry.heldLeases().forEach(lease -> lease.release(Optional.empty()).join());
     }
 
     private HttpResponse<String> acquire(String type, String body) throws Exception {
@@ -33,7 +33,7 @@ class BodyTypesTest extends TwoPods {
         assertProblem(acquire("multipart/form-data; boundary=x", part), 415, "application/json");
         assertProblem(acquire("text/plain;charset=UTF-8", "{\"autoRenew\":true}"), 415, "\"text/plain\"");
         assertProblem(acquire("application/xml", "<autoRenew/>"), 415, "application/json");
-        assertThat(pods.leases.held()).isEmpty();
+        assertThat(pods.keyLeaseRegistry.heldLeases()).isEmpty();
     }
 
     @Test

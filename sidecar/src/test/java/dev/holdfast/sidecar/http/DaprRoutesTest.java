@@ -10,7 +10,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpResponse;
@@ -118,9 +118,9 @@ class DaprRoutesTest extends TwoPods {
     void oneOfSimultaneousCallsSucceeds() throws Exception {
         int portOfC = FreePorts.pair();
         try (Redlock redlock = pods.cluster.client("pod-c");
-                Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases, WorkerSettings.DEFAULT)
+                KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
+            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), keyLeaseRegistry, WorkerSettings.DEFAULT)
                     .listen(portOfC)
                     .await();
             List<Integer> ports = List.of(pods.portOfA, pods.portOfB, portOfC);
@@ -152,7 +152,7 @@ class DaprRoutesTest extends TwoPods {
         assertThat(isLocked(pods.post(pods.portOfA, "/v1.0-alpha1/lock/orders", body)))
                 .isTrue();
 
-        assertThat(pods.held().orElseThrow().terms().leaseDuration()).isEqualTo(Duration.ofSeconds(seconds));
+        assertThat(pods.held().orElseThrow().options().leaseDuration()).isEqualTo(Duration.ofSeconds(seconds));
         assertThat(lock(pods.portOfB, "proto", "you")).isFalse();
         assertThat(unlock(pods.portOfA, "proto", "me")).isZero();
     }

@@ -154,7 +154,7 @@ class HoldStreamTest extends TwoPods {
             reader.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
             InputStream stream = reader.getInputStream();
             await().until(() -> stream.available() > 0);
-            KeyLease held = pods.leases.held().stream()
+            KeyLease held = pods.keyLeaseRegistry.heldLeases().stream()
                     .filter(lease -> lease.key().text().equals("ordered"))
                     .findAny()
                     .orElseThrow();

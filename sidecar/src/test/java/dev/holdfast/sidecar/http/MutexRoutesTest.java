@@ -13,7 +13,7 @@ import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;
 import java.lang.reflect.Proxy;
@@ -93,23 +93,23 @@ class MutexRoutesTest extends TwoPods {
     void promiseIsNotLongerIfTheProcessFreezesDuringTheAnswer() throws Exception {
         SystemEnvironment system = new SystemEnvironment();
         AtomicLong frozen = new AtomicLong();
-        AtomicReference<Leases> held = new AtomicReference<>(pods.leases);
+        AtomicReference<KeyLeaseRegistry> held = new AtomicReference<>(pods.keyLeaseRegistry);
         Environment freezing = (Environment) Proxy.newProxyInstance(
                 Environment.class.getClassLoader(), new Class<?>[] {Environment.class}, (_, method, arguments) -> {
                     if (!method.getName().equals("now")) {
                         return method.invoke(system, arguments);
                     }
                     boolean isAnswer = Thread.currentThread().getName().startsWith("vert.x")
-                            && !held.get().held().isEmpty();
+                            && !held.get().heldLeases().isEmpty();
                     return Tick.of(system.now().monotonic() + frozen.addAndGet(isAnswer ? 200_000_000 : 0));
                 });
         try (Redlock redlock =
                 pods.cluster.set().open("pod-c", freezing, RedlockObserver.NONE).start()) {
-            Leases leases = new Leases(freezing, Clock.systemUTC(), (_, _) -> {});
-            held.set(leases);
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), leases, LeaseTiming.LONGEST);
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(freezing, Clock.systemUTC(), (_, _) -> {});
+            held.set(keyLeaseRegistry);
+            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
             int port = FreePorts.pair();
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), leases, WorkerSettings.DEFAULT)
+            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), keyLeaseRegistry, WorkerSettings.DEFAULT)
                     .listen(port)
                     .toCompletionStage()
                     .toCompletableFuture()
@@ -117,7 +117,7 @@ class MutexRoutesTest extends TwoPods {
 
             Tick asked = freezing.now();
             JsonObject taken = pods.acquireKey(port, "frozen", "");
-            Duration end = leases.held()
+            Duration end = keyLeaseRegistry.heldLeases()
                     .iterator()
                     .next()
                     .validFor()
@@ -365,7 +365,7 @@ class MutexRoutesTest extends TwoPods {
         assertThat(pods.acquireKey(pods.portOfA, "fraction", "{\"leaseDuration\":\"1.5s\",\"wait\":0}")
                         .getLong("validForMs"))
                 .isBetween(1L, 1500L);
-        assertThat(pods.held().orElseThrow().terms().leaseDuration()).isEqualTo(Duration.ofMillis(1500));
+        assertThat(pods.held().orElseThrow().options().leaseDuration()).isEqualTo(Duration.ofMillis(1500));
     }
 
     private String keyOf(JsonObject taken) throws Exception {

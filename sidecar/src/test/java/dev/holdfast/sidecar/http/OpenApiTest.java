@@ -47,7 +47,7 @@ class OpenApiTest {
         pods = new ApiFixture();
         api = new OpenApi(pods.get(pods.portOfA, "/openapi.yaml").body());
         portWithoutLocks = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.leases, WorkerSettings.DEFAULT)
+        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.keyLeaseRegistry, WorkerSettings.DEFAULT)
                 .listen(portWithoutLocks)
                 .toCompletionStage()
                 .toCompletableFuture()
@@ -238,7 +238,7 @@ class OpenApiTest {
         acquireAll(201, "{\"keys\":[\"a\",\"b\"],\"requestId\":\"a\"}");
         acquireAll(200, "{\"keys\":[\"b\",\"a\"],\"requestId\":\"a\"}");
         acquireAll(409, "{\"keys\":[\"b\"]}");
-        String id = pods.leases.grants().getFirst().id();
+        String id = pods.keyLeaseRegistry.grants().getFirst().id();
         get(200, LEASE, "/v1/leases/" + id, pods.portOfA);
         post(200, LEASE + "/renew", "/v1/leases/" + id + "/renew", "");
         delete(204, id);
@@ -379,7 +379,7 @@ class OpenApiTest {
                         List.of(unstarted),
                         List.of(),
                         List.of(),
-                        pods.leases,
+                        pods.keyLeaseRegistry,
                         WorkerSettings.DEFAULT)
                 .listen(port)
                 .toCompletionStage()
@@ -466,7 +466,7 @@ class OpenApiTest {
     }
 
     private void stopGivingKeys() throws Exception {
-        pods.leases.close();
+        pods.keyLeaseRegistry.close();
         acquireAll(503, "{\"keys\":[\"a\"]}");
         acquire(503, "");
         post(503, DAPR + "lock/{lock}", DAPR + "lock/orders", daprBody("free", "me"));

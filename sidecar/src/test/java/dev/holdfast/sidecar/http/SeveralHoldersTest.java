@@ -7,10 +7,10 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -103,36 +103,36 @@ class SeveralHoldersTest {
     @Test
     void callerThatWaitsDoesNotGetARemovedSlot() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
+        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.LONGEST);
         JsonObject first = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject second = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject above = first.getInteger("slot") == 1 ? first : second;
         var waiting = mutex.acquire(
-                new Key("crane"), new Terms(ApiFixture.LEASE, Duration.ofSeconds(20), true), Caller.PLAIN);
+                new Key("crane"), new AcquireOptions(ApiFixture.LEASE, Duration.ofSeconds(20), true), Caller.PLAIN);
 
-        mutex.change(two.withHolders(1));
+        mutex.applySettings(two.withHolders(1));
         pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));
 
         KeyLease acquired = (KeyLease) ((Outcome.Acquired) waiting.get(20, TimeUnit.SECONDS)).lease();
         assertThat(acquired.slot()).contains(1);
-        acquired.ended().get(10, TimeUnit.SECONDS);
-        assertThat(acquired.ending()).contains(Ending.FEWER_HOLDERS);
+        acquired.whenEnded().get(10, TimeUnit.SECONDS);
+        assertThat(acquired.endReason()).contains(EndReason.FEWER_HOLDERS);
     }
 
     @Test
     void keyInARemovedSlotIsReleased() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.leases, LeaseTiming.LONGEST);
+        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.LONGEST);
         pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
-        Map<Integer, KeyLease> bySlot = pods.leases.held().stream()
+        Map<Integer, KeyLease> bySlot = pods.keyLeaseRegistry.heldLeases().stream()
                 .collect(Collectors.toMap(held -> held.slot().orElseThrow(), Function.identity()));
 
-        mutex.change(two.withHolders(1));
+        mutex.applySettings(two.withHolders(1));
 
         KeyLease above = Objects.requireNonNull(bySlot.get(1));
-        above.ended().get(10, TimeUnit.SECONDS);
-        assertThat(above.ending()).contains(Ending.FEWER_HOLDERS);
-        assertThat(Objects.requireNonNull(bySlot.get(0)).ending()).isEmpty();
+        above.whenEnded().get(10, TimeUnit.SECONDS);
+        assertThat(above.endReason()).contains(EndReason.FEWER_HOLDERS);
+        assertThat(Objects.requireNonNull(bySlot.get(0)).endReason()).isEmpty();
     }
 }

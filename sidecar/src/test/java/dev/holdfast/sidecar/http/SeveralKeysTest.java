@@ -154,7 +154,7 @@ class SeveralKeysTest {
 
     @Test
     void orderIsThatOfTheStoredBytes() {
-        assertThat(KeyGroup.sorted(
+        assertThat(KeyGroup.inAcquisitionOrder(
                         Stream.of("a", "ä", "B", "!", " ").map(Key::new).toList()))
                 .extracting(Key::text)
                 .containsExactly("!", " ", "ä", "B", "a");

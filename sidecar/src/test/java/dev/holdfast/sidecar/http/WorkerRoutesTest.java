@@ -70,7 +70,7 @@ class WorkerRoutesTest {
             path = "/v1/locks/" + election.lock();
             var settings = new ApiServer.WorkerSettings(
                     Workers.Kind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
-            api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
+            api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.keyLeaseRegistry, settings);
             server = join(api.listen(port));
             election.start();
         }

@@ -16,10 +16,10 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Optional;
@@ -102,9 +102,9 @@ class SidecarMetricsTest {
         Lock lock = new Lock("orders", LEASE, Duration.ZERO, Optional.of(maxHold), true);
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             metrics.add(lock.name());
-            Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
             Mutex mutex = new Mutex(
-                    cluster.client("pod-a", metrics.createObserver("default", 3)), lock, leases, LeaseTiming.LONGEST);
+                    cluster.client("pod-a", metrics.createObserver("default", 3)), lock, keyLeaseRegistry, LeaseTiming.LONGEST);
 
             acquired(mutex, "released", true).release(Optional.empty()).get(10, TimeUnit.SECONDS);
             acquired(mutex, "too-long", true);
@@ -117,9 +117,9 @@ class SidecarMetricsTest {
     }
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
-        Terms terms = new Terms(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
+        AcquireOptions acquireOptions = new AcquireOptions(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
         return (KeyLease) ((Outcome.Acquired)
-                        mutex.acquire(new Key(key), terms, Caller.PLAIN).get(10, TimeUnit.SECONDS))
+                        mutex.acquire(new Key(key), acquireOptions, Caller.PLAIN).get(10, TimeUnit.SECONDS))
                 .lease();
     }
 

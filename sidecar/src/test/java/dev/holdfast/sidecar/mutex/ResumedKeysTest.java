@@ -10,9 +10,9 @@ import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
@@ -32,12 +32,12 @@ class ResumedKeysTest {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final Terms AUTO = new Terms(LEASE, PATIENCE, true);
+    private static final AcquireOptions AUTO = new AcquireOptions(LEASE, PATIENCE, true);
 
     private final SystemEnvironment environment = new SystemEnvironment();
     private RedisCluster cluster;
     private Redlock redlock;
-    private Leases leases;
+    private KeyLeaseRegistry keyLeaseRegistry;
     private Mutex mutex;
     private SavedLeases saved;
 
@@ -61,8 +61,8 @@ class ResumedKeysTest {
         saved = SavedLeases.open(folder).orElseThrow();
         redlock = cluster.set().open("pod-a", environment, new RedlockObserver() {});
         redlock.keepIn(saved, cluster.set().uid());
-        leases = new Leases(environment, Clock.systemUTC(), (_, _) -> {});
-        mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE);
+        keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {});
+        mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE);
         mutex.resume().forEach(CompletableFuture::join);
         redlock.dropSaved();
         redlock.start();
@@ -74,15 +74,15 @@ class ResumedKeysTest {
         start();
     }
 
-    private KeyLease acquire(String key, Terms terms, Caller caller) {
+    private KeyLease acquire(String key, AcquireOptions acquireOptions, Caller caller) {
         KeyLease lease = (KeyLease)
-                ((Outcome.Acquired) mutex.acquire(new Key(key), terms, caller).join()).lease();
-        lease.report();
+                ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, caller).join()).lease();
+        lease.trackResponse();
         return lease;
     }
 
     private KeyLease resumed(KeyLease before) {
-        return leases.held().stream()
+        return keyLeaseRegistry.heldLeases().stream()
                 .filter(lease -> lease.id().equals(before.id()))
                 .findAny()
                 .orElseThrow();
@@ -91,7 +91,7 @@ class ResumedKeysTest {
     @Test
     void keyThatRenewsItselfStaysOnlyIfItsCallerKnowsIt() throws Exception {
         KeyLease known = acquire("known", AUTO, Caller.PLAIN);
-        known.confirm();
+        known.markAcknowledged();
         KeyLease askedFor = acquire("asked-for", AUTO, Caller.PLAIN);
         KeyLease repeated = acquire("repeated", AUTO, Caller.PLAIN);
         KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.PLAIN);
@@ -100,19 +100,19 @@ class ResumedKeysTest {
         restart();
 
         List<KeyLease> unknown = List.of(resumed(unread), resumed(unreadTwice));
-        resumed(askedFor).confirm();
-        resumed(repeated).report();
-        resumed(unreadTwice).report().run();
-        assertThat(resumed(unreadTwice).ending())
+        resumed(askedFor).markAcknowledged();
+        resumed(repeated).trackResponse();
+        resumed(unreadTwice).trackResponse().run();
+        assertThat(resumed(unreadTwice).endReason())
                 .as("the first answer may have been read")
                 .isEmpty();
         for (KeyLease lease : unknown) {
-            lease.ended().get();
-            assertThat(lease.ending()).hasValue(Ending.RESTARTED);
-            assertThat(lease.givenBack()).isDone();
+            lease.whenEnded().get();
+            assertThat(lease.endReason()).hasValue(EndReason.RESTARTED);
+            assertThat(lease.whenReleasedUnacknowledged()).isDone();
         }
-        assertThat(leases.held())
-                .allMatch(lease -> lease.promise().compareTo(LEASE.dividedBy(4)) > 0)
+        assertThat(keyLeaseRegistry.heldLeases())
+                .allMatch(lease -> lease.grantValidity().compareTo(LEASE.dividedBy(4)) > 0)
                 .extracting(lease -> lease.key().text())
                 .containsExactlyInAnyOrder("known", "asked-for", "repeated");
     }
@@ -120,13 +120,13 @@ class ResumedKeysTest {
     /** A repeated request gets this lease, and its client must not take it for the only one of the key. */
     @Test
     void keyInARemovedSlotStillNamesItsSlot() {
-        mutex.change(Lock.named("orders", LEASE).withHolders(2));
+        mutex.applySettings(Lock.named("orders", LEASE).withHolders(2));
         KeyLease above = Stream.of(acquire("crane", AUTO, Caller.PLAIN), acquire("crane", AUTO, Caller.PLAIN))
                 .filter(lease -> lease.slot().equals(Optional.of(1)))
                 .findAny()
                 .orElseThrow();
-        above.confirm();
-        above.promise();
+        above.markAcknowledged();
+        above.grantValidity();
 
         restart();
 
@@ -136,24 +136,24 @@ class ResumedKeysTest {
     @Test
     void keyOfAStreamIsReleasedAfterItsLastPromise() throws Exception {
         KeyLease before = acquire("stream", AUTO, Caller.STREAM);
-        long promised = System.nanoTime() + before.promise().toNanos();
+        long promised = System.nanoTime() + before.grantValidity().toNanos();
 
         restart();
 
         KeyLease orphan = resumed(before);
-        assertThat(leases.find(before.id())).isEmpty();
-        assertThat(leases.ending(before.id())).hasValue(Ending.RESTARTED);
+        assertThat(keyLeaseRegistry.find(before.id())).isEmpty();
+        assertThat(keyLeaseRegistry.endReason(before.id())).hasValue(EndReason.RESTARTED);
         try (Redlock other = cluster.client("pod-b")) {
             assertThat(other.acquire(Lock.key("orders/stream", LEASE), PATIENCE))
                     .isInstanceOf(Acquisition.Acquired.class);
         }
         assertThat(System.nanoTime() - promised).isPositive();
-        assertThat(orphan.ending()).hasValue(Ending.RESTARTED);
+        assertThat(orphan.endReason()).hasValue(EndReason.RESTARTED);
     }
 
     @Test
     void deadlineOfTheApplicationIsThatOfItsLastRenewal() throws Exception {
-        KeyLease before = acquire("key", new Terms(PATIENCE, PATIENCE, false), Caller.PLAIN);
+        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.PLAIN);
         before.renew(Optional.of(LEASE)).get();
         Duration left = before.validFor();
 
@@ -167,16 +167,16 @@ class ResumedKeysTest {
         Duration expiry = Duration.ofHours(2);
         Lock key = Lock.key("orders/owned", LEASE);
         KeyLease before =
-                acquire("owned", new Terms(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
-        assertThat(before.promiseAll()).isTrue();
+                acquire("owned", new AcquireOptions(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
+        assertThat(before.grantValidityUntilDeadline()).isTrue();
 
         restart();
 
         try (Redlock other = cluster.client("pod-b")) {
             assertThat(other.acquire(key, LEASE.plusMillis(500))).isInstanceOf(Acquisition.HeldByAnother.class);
-            assertThat(resumed(before).ending()).isEmpty();
+            assertThat(resumed(before).endReason()).isEmpty();
 
-            leases.close();
+            keyLeaseRegistry.close();
             redlock.drain().get();
 
             assertThat(other.acquire(key, Duration.ZERO))
@@ -189,23 +189,23 @@ class ResumedKeysTest {
     @Test
     void handOverGoesOn() throws Exception {
         KeyLease before = acquire("key", AUTO, Caller.PLAIN);
-        before.confirm();
-        before.promise();
-        before.handOver(Ending.ABANDONED);
+        before.markAcknowledged();
+        before.grantValidity();
+        before.handOver(EndReason.ABANDONED);
 
         restart();
 
         KeyLease after = resumed(before);
-        after.ended().get();
-        assertThat(after.ending()).hasValue(Ending.ABANDONED);
+        after.whenEnded().get();
+        assertThat(after.endReason()).hasValue(EndReason.ABANDONED);
     }
 
-    private KeyGroup acquireAll(Terms terms, String... keys) {
-        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), terms, Caller.PLAIN)
+    private KeyGroup acquireAll(AcquireOptions acquireOptions, String... keys) {
+        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.PLAIN)
                 .join();
         assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
         KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();
-        group.confirm();
+        group.markAcknowledged();
         return group;
     }
 
@@ -215,9 +215,9 @@ class ResumedKeysTest {
 
         restart();
 
-        KeyGroup after = (KeyGroup) leases.find(before.id()).orElseThrow();
-        assertThat(after.promise()).isPositive();
-        assertThat(leases.grants()).containsExactly(after);
+        KeyGroup after = (KeyGroup) keyLeaseRegistry.find(before.id()).orElseThrow();
+        assertThat(after.grantValidity()).isPositive();
+        assertThat(keyLeaseRegistry.grants()).containsExactly(after);
         assertThat(after.members()).hasSize(2);
         assertThat(before.members()).allMatch(key -> resumed(key).fencingToken() == key.fencingToken());
     }
@@ -226,14 +226,14 @@ class ResumedKeysTest {
     @Test
     void groupThatLacksAKeyIsReleasedAfterItsLastPromise() throws Exception {
         KeyGroup before = acquireAll(AUTO, "a", "b");
-        long promised = System.nanoTime() + before.promise().toNanos();
+        long promised = System.nanoTime() + before.grantValidity().toNanos();
         before.members().getLast().release(Optional.empty()).get();
 
         restart();
 
-        assertThat(leases.find(before.id())).isEmpty();
-        assertThat(leases.grants()).isEmpty();
-        assertThat(leases.ending(before.id())).hasValue(Ending.RESTARTED);
+        assertThat(keyLeaseRegistry.find(before.id())).isEmpty();
+        assertThat(keyLeaseRegistry.grants()).isEmpty();
+        assertThat(keyLeaseRegistry.endReason(before.id())).hasValue(EndReason.RESTARTED);
         acquire("a", AUTO, Caller.PLAIN);
         assertThat(System.nanoTime() - promised).isPositive();
     }
@@ -241,13 +241,13 @@ class ResumedKeysTest {
     @Test
     void lossOfOneKeyEndsTheGroupButKeepsThePromiseOfTheOthers() {
         KeyGroup group = acquireAll(AUTO, "a", "b");
-        long promised = System.nanoTime() + group.promise().toNanos();
+        long promised = System.nanoTime() + group.grantValidity().toNanos();
 
-        group.members().getLast().end(Ending.LOST);
+        group.members().getLast().end(EndReason.LOST);
 
-        assertThat(group.promise()).isZero();
-        assertThat(leases.find(group.id())).isEmpty();
-        assertThat(leases.ending(group.id())).hasValue(Ending.LOST);
+        assertThat(group.grantValidity()).isZero();
+        assertThat(keyLeaseRegistry.find(group.id())).isEmpty();
+        assertThat(keyLeaseRegistry.endReason(group.id())).hasValue(EndReason.LOST);
         acquire("a", AUTO, Caller.PLAIN);
         assertThat(System.nanoTime() - promised).isPositive();
     }
@@ -260,10 +260,10 @@ class ResumedKeysTest {
         saved.close();
         redlock.close();
         redlock = cluster.client("pod-b");
-        mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases, LEASE);
+        mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE);
         assertThat(mutex.inspect(new Key("e")).join()).singleElement().isInstanceOf(Inspection.HeldBy.class);
 
-        assertThat(acquireAll(new Terms(LEASE, LEASE.multipliedBy(3), true), keys)
+        assertThat(acquireAll(new AcquireOptions(LEASE, LEASE.multipliedBy(3), true), keys)
                         .members())
                 .hasSize(5);
     }

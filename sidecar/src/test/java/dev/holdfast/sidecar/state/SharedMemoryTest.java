@@ -14,7 +14,7 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -73,18 +73,18 @@ class SharedMemoryTest {
                     SavedLeases saved = open(size)) {
                 redlock.keepIn(saved, "set").start();
                 Mutex mutex = new Mutex(
-                        redlock, LOCK, new Leases(environment, Clock.systemUTC(), (_, _) -> {}), LeaseTiming.LONGEST);
-                Mutex.Terms terms = new Mutex.Terms(LEASE, LEASE, false);
+                        redlock, LOCK, new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {}), LeaseTiming.LONGEST);
+                Mutex.AcquireOptions acquireOptions = new Mutex.AcquireOptions(LEASE, LEASE, false);
                 Caller caller = new Caller(Caller.Kind.REQUEST, "0".repeat(32));
-                for (int key = 0; key < Leases.MOST; key++) {
-                    mutex.acquire(new Key("%0256d".formatted(key)), terms, caller)
+                for (int key = 0; key < KeyLeaseRegistry.MAX_KEYS; key++) {
+                    mutex.acquire(new Key("%0256d".formatted(key)), acquireOptions, caller)
                             .join();
                 }
             }
 
             try (Redlock next = cluster.set().open("p".repeat(253), environment, new RedlockObserver() {});
                     SavedLeases saved = open(size)) {
-                assertThat(next.keepIn(saved, "set").saved()).hasSize(Leases.MOST);
+                assertThat(next.keepIn(saved, "set").saved()).hasSize(KeyLeaseRegistry.MAX_KEYS);
             }
             assertThat(problems).isEmpty();
         }

@@ -9,7 +9,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLease;
-import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -52,14 +52,14 @@ final class ApiFixture {
     final Election a;
     final Election b;
     final ApiServer api;
-    final Leases leases;
+    final KeyLeaseRegistry keyLeaseRegistry;
 
     private final SystemEnvironment system = new SystemEnvironment();
     /** The elections for the lock {@code teams}, which both pods may hold. */
     final List<Election> teams = new ArrayList<>();
 
     private final ApiServer apiOfB;
-    private final Leases leasesOfB;
+    private final KeyLeaseRegistry leasesOfB;
 
     ApiFixture() throws Exception {
         this(MAX_WAITING_CALLS, MAX_KEYS, LEASE);
@@ -74,12 +74,12 @@ final class ApiFixture {
      */
     ApiFixture(int waiting, int keys, Duration leaseOfKeys) throws Exception {
         cluster = new RedisCluster(3, leaseOfKeys);
-        leases = new Leases(system, Clock.systemUTC(), (_, _) -> {}, keys);
-        leasesOfB = new Leases(system, Clock.systemUTC(), (_, _) -> {}, keys);
+        keyLeaseRegistry = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
+        leasesOfB = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
         Redlock ofA = cluster.client("pod-a");
         Redlock ofB = cluster.client("pod-b");
         a = new Election(ofA, Lock.named("payments", LEASE));
-        api = serve(a, ofA, leases, waiting, portOfA);
+        api = serve(a, ofA, keyLeaseRegistry, waiting, portOfA);
         a.start();
         awaitHeld(portOfA);
         b = new Election(ofB, Lock.named("payments", LEASE));
@@ -87,7 +87,7 @@ final class ApiFixture {
         b.start();
     }
 
-    private ApiServer serve(Election election, Redlock redlock, Leases held, int waiting, int port) throws Exception {
+    private ApiServer serve(Election election, Redlock redlock, KeyLeaseRegistry held, int waiting, int port) throws Exception {
         Duration longest = cluster.set().maxLease();
         Lock orders = Lock.named("orders", longest);
         Lock bounded = new Lock("bounded", LEASE, Duration.ZERO, Optional.of(MAX_HOLD), true);
@@ -195,7 +195,7 @@ final class ApiFixture {
 
     /** One of the keys that pod-a holds. */
     Optional<KeyLease> held() {
-        return leases.held().stream().findAny();
+        return keyLeaseRegistry.heldLeases().stream().findAny();
     }
 
     EventReader events(int port, String path) throws Exception {
@@ -214,7 +214,7 @@ final class ApiFixture {
         a.close();
         b.close();
         teams.forEach(Election::close);
-        leases.close();
+        keyLeaseRegistry.close();
         leasesOfB.close();
         vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         cluster.close();

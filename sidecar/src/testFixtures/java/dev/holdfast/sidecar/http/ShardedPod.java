@@ -36,7 +36,7 @@ final class ShardedPod implements AutoCloseable {
         this.path = "/v1/locks/" + lock;
         this.shards = new Shards(redlock, Lock.named(lock, lease), count, "", new SystemEnvironment());
         this.api = new ApiServer(
-                pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.leases, WorkerSettings.DEFAULT);
+                pods.vertx, pod, List.of(), List.of(), List.of(shards), pods.keyLeaseRegistry, WorkerSettings.DEFAULT);
         HealthServer health = new HealthServer(pods.vertx, List.of(), () -> "").exposeClusterHolderRoute(api);
         Future.all(api.listen(port), health.listen("127.0.0.1", port + 1))
                 .toCompletionStage()

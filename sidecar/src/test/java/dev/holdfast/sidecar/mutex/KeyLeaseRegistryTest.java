@@ -10,7 +10,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Timeout;
 
 /** A process that ends in order leaves no keys on the nodes. */
 @Timeout(120)
-class LeasesTest {
+class KeyLeaseRegistryTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
-    private static final Terms TERMS = new Terms(LEASE, Duration.ofSeconds(5), true);
+    private static final AcquireOptions TERMS = new AcquireOptions(LEASE, Duration.ofSeconds(5), true);
 
     @Test
     void noKeyIsLeftIfTheProcessEndsDuringAcquisitions() throws Exception {
@@ -37,15 +37,15 @@ class LeasesTest {
             for (int i = 0; i < 30; i++) {
                 String pod = "pod-" + i + "-";
                 Redlock redlock = cluster.client(pod);
-                Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
-                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), leases, LeaseTiming.LONGEST);
+                KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
+                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
                 List<CompletableFuture<Outcome>> asked = new ArrayList<>();
                 for (int key = 0; key < 200; key++) {
                     // Two requests share each key, so half of them wait.
                     asked.add(mutex.acquire(new Key(pod + key / 2), TERMS, Caller.PLAIN));
                 }
                 LockSupport.parkNanos(i * 300_000L);
-                leases.close();
+                keyLeaseRegistry.close();
                 redlock.drain().get(10, TimeUnit.SECONDS);
                 redlock.close();
                 assertThat(asked).allMatch(CompletableFuture::isDone);
@@ -58,27 +58,27 @@ class LeasesTest {
     @Test
     void lockDelayFollowsAnApplicationThatVanishedBeforeTheShutdown() throws Exception {
         Lock lock = new Lock("orders", Duration.ofSeconds(1), Duration.ofSeconds(3), Optional.empty(), true);
-        Terms renewedByApplication = new Terms(lock.leaseDuration(), Duration.ofMillis(500), false);
+        AcquireOptions renewedByApplication = new AcquireOptions(lock.leaseDuration(), Duration.ofMillis(500), false);
         Key key = new Key("1");
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Redlock first = cluster.client("first");
                 Redlock second = cluster.client("second")) {
-            Leases leases = new Leases(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
-            Outcome held = new Mutex(first, lock, leases, LeaseTiming.LONGEST)
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
+            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
                     .acquire(key, renewedByApplication, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             while (lease.validFor().isPositive()) {
                 Thread.sleep(1);
             }
-            leases.stop().get(10, TimeUnit.SECONDS);
+            keyLeaseRegistry.stop().get(10, TimeUnit.SECONDS);
             first.drain().get(10, TimeUnit.SECONDS);
 
             long stopped = System.nanoTime();
             new Mutex(
                             second,
                             lock,
-                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
                     .acquire(key, renewedByApplication, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
@@ -94,20 +94,20 @@ class LeasesTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Redlock first = cluster.client("first");
                 Redlock second = cluster.client("second")) {
-            Leases leases = new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
-            Outcome held = new Mutex(first, lock, leases, LeaseTiming.LONGEST)
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
+            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
                     .acquire(key, TERMS, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
-            assertThat(((Outcome.Acquired) held).lease().promise()).isGreaterThan(lock.lockDelay());
+            assertThat(((Outcome.Acquired) held).lease().grantValidity()).isGreaterThan(lock.lockDelay());
             long ended = System.nanoTime();
 
-            leases.close();
+            keyLeaseRegistry.close();
 
             first.drain().get(10, TimeUnit.SECONDS);
             Outcome next = new Mutex(
                             second,
                             lock,
-                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
                     .acquire(key, TERMS, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
@@ -127,25 +127,25 @@ class LeasesTest {
             Outcome held = new Mutex(
                             first,
                             lock,
-                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new Terms(Duration.ofSeconds(3), Duration.ZERO, false), Caller.PLAIN)
+                    .acquire(key, new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false), Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             long asked = System.nanoTime();
-            Duration promised = lease.promise();
+            Duration promised = lease.grantValidity();
             lease.renew(Optional.of(Duration.ofMillis(100)));
 
             new Mutex(
                             second,
                             lock,
-                            new Leases(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
+                            new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new Terms(LEASE, Duration.ofSeconds(10), true), Caller.PLAIN)
+                    .acquire(key, new AcquireOptions(LEASE, Duration.ofSeconds(10), true), Caller.PLAIN)
                     .get(20, TimeUnit.SECONDS);
 
             assertThat(Duration.ofNanos(System.nanoTime() - asked)).isGreaterThanOrEqualTo(promised);
-            assertThat(lease.ending()).contains(KeyLease.Ending.EXPIRED);
+            assertThat(lease.endReason()).contains(KeyLease.EndReason.EXPIRED);
         }
     }
 

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Base64;
@@ -25,80 +25,80 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Tracks the key leases that this process holds across all Mutex locks, and limits their number. Thread-safe. */
-public final class Leases implements AutoCloseable {
+public final class KeyLeaseRegistry implements AutoCloseable {
 
     /** The maximum number of keys that one process may hold or wait for at once. */
-    public static final int MOST = 1000;
+    public static final int MAX_KEYS = 1000;
 
     private static final Logger log = LoggerFactory.getLogger("mutex");
     /**
      * A key that was acquired or renewed within this time is not abandoned. The API server may keep reporting a
      * container as not running for this long after it has started.
      */
-    private static final Duration NEW = Duration.ofSeconds(10);
+    private static final Duration ABANDON_GRACE_PERIOD = Duration.ofSeconds(10);
 
-    private static final int ID_BYTES = 16;
-    private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{22}");
+    private static final int LEASE_ID_BYTES = 16;
+    private static final Pattern LEASE_ID_PATTERN = Pattern.compile("[A-Za-z0-9_-]{22}");
 
     private final Environment environment;
     private final Clock wallClock;
-    private final BiConsumer<KeyLease, Ending> observer;
-    private final int most;
+    private final BiConsumer<KeyLease, EndReason> onLeaseEnded;
+    private final int maxKeys;
 
     /** Enforces the key limit: each key that is held or being acquired takes one permit. */
-    private final Semaphore places;
+    private final Semaphore keyPermits;
 
-    private final Map<String, KeyLease> held = new ConcurrentHashMap<>();
-    private final Map<String, KeyGroup> groups = new ConcurrentHashMap<>();
+    private final Map<String, KeyLease> heldById = new ConcurrentHashMap<>();
+    private final Map<String, KeyGroup> groupsById = new ConcurrentHashMap<>();
 
     /**
      * The lease ids of resumed keys whose streams closed when the previous process exited. They stay held only until
      * their granted validity ends.
      */
-    private final Set<String> orphans = ConcurrentHashMap.newKeySet();
+    private final Set<String> orphanedStreamLeaseIds = ConcurrentHashMap.newKeySet();
 
     /** One callback per pending acquisition, which rejects it when this process stops. */
-    private final Set<Runnable> refusals = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> waiterRejections = ConcurrentHashMap.newKeySet();
 
     private final CompletableFuture<Void> allEnded = new CompletableFuture<>();
     private volatile boolean stopping;
 
     /** The end reasons of the most recently ended leases, by lease id. */
-    private final SequencedMap<String, Ending> ended = new LinkedHashMap<>();
+    private final SequencedMap<String, EndReason> recentEndReasons = new LinkedHashMap<>();
 
     /**
      * Creates an empty registry with the default key limit.
      *
-     * @param observer receives each lease that has ended, and why. It must not block
+     * @param onLeaseEnded receives each lease that has ended, and why. It must not block
      */
-    public Leases(Environment environment, Clock wallClock, BiConsumer<KeyLease, Ending> observer) {
-        this(environment, wallClock, observer, MOST);
+    public KeyLeaseRegistry(Environment environment, Clock wallClock, BiConsumer<KeyLease, EndReason> onLeaseEnded) {
+        this(environment, wallClock, onLeaseEnded, MAX_KEYS);
     }
 
     /**
      * Creates an empty registry with a custom key limit.
      *
-     * @param most how many keys may be held or waited for at once. {@link #ending} remembers as many ended leases
+     * @param maxKeys how many keys may be held or waited for at once. {@link #endReason} remembers as many ended leases
      */
-    public Leases(Environment environment, Clock wallClock, BiConsumer<KeyLease, Ending> observer, int most) {
+    public KeyLeaseRegistry(Environment environment, Clock wallClock, BiConsumer<KeyLease, EndReason> onLeaseEnded, int maxKeys) {
         this.environment = environment;
         this.wallClock = wallClock;
-        this.observer = observer;
-        this.most = most;
-        this.places = new Semaphore(most);
+        this.onLeaseEnded = onLeaseEnded;
+        this.maxKeys = maxKeys;
+        this.keyPermits = new Semaphore(maxKeys);
     }
 
     /** The lease with this id; empty if it has ended or never existed. */
     public Optional<Grant> find(String id) {
-        return Optional.<Grant>ofNullable(held.get(id))
-                .filter(_ -> !orphans.contains(id))
-                .or(() -> Optional.ofNullable(groups.get(id)));
+        return Optional.<Grant>ofNullable(heldById.get(id))
+                .filter(_ -> !orphanedStreamLeaseIds.contains(id))
+                .or(() -> Optional.ofNullable(groupsById.get(id)));
     }
 
     /** All current grants: each key that was acquired alone, and each group of keys. */
     public List<Grant> grants() {
         return Stream.<Grant>concat(
-                        held.values().stream().filter(key -> key.group().isEmpty()), groups.values().stream())
+                        heldById.values().stream().filter(key -> key.group().isEmpty()), groupsById.values().stream())
                 .toList();
     }
 
@@ -106,33 +106,33 @@ public final class Leases implements AutoCloseable {
      * Whether the text is a well-formed lease id. The lease need not be known, since a previous process may have issued
      * it.
      */
-    public static boolean isId(String text) {
-        return ID.matcher(text).matches();
+    public static boolean isValidLeaseId(String text) {
+        return LEASE_ID_PATTERN.matcher(text).matches();
     }
 
     /** Why the lease with this id ended; empty if this process does not remember it. */
-    public Optional<Ending> ending(String id) {
-        if (orphans.contains(id)) {
-            return Optional.of(Ending.RESTARTED);
+    public Optional<EndReason> endReason(String id) {
+        if (orphanedStreamLeaseIds.contains(id)) {
+            return Optional.of(EndReason.RESTARTED);
         }
-        synchronized (ended) {
-            return Optional.ofNullable(ended.get(id));
+        synchronized (recentEndReasons) {
+            return Optional.ofNullable(recentEndReasons.get(id));
         }
     }
 
     /** The keys that are held now. */
-    public Collection<KeyLease> held() {
-        return List.copyOf(held.values());
+    public Collection<KeyLease> heldLeases() {
+        return List.copyOf(heldById.values());
     }
 
     /**
      * Hands over the {@code autoRenew} keys, because no application container is running. Recently acquired or renewed
      * keys are kept, because a container may have just started. So call it repeatedly while no container runs.
      */
-    public void abandon() {
-        held.values().stream()
-                .filter(lease -> lease.autoRenew() && lease.isUnusedFor(NEW))
-                .forEach(lease -> lease.handOver(Ending.ABANDONED));
+    public void abandonAutoRenewedKeys() {
+        heldById.values().stream()
+                .filter(lease -> lease.autoRenew() && lease.isUnrenewedFor(ABANDON_GRACE_PERIOD))
+                .forEach(lease -> lease.handOver(EndReason.ABANDONED));
     }
 
     /**
@@ -141,9 +141,9 @@ public final class Leases implements AutoCloseable {
      * @return a future that completes when this process holds no more keys
      */
     public CompletableFuture<Void> stop() {
-        refuseAll();
-        held.values().forEach(lease -> lease.handOver(Ending.STOPPED));
-        if (held.isEmpty()) {
+        stopAcquiring();
+        heldById.values().forEach(lease -> lease.handOver(EndReason.STOPPED));
+        if (heldById.isEmpty()) {
             allEnded.complete(null);
         }
         return allEnded;
@@ -155,22 +155,22 @@ public final class Leases implements AutoCloseable {
      */
     @Override
     public void close() {
-        refuseAll();
-        held.values().forEach(lease -> lease.end(Ending.STOPPED));
+        stopAcquiring();
+        heldById.values().forEach(lease -> lease.end(EndReason.STOPPED));
     }
 
     /** Stops acquiring keys, and rejects all waiting callers. Keys that are already held stay held. */
-    public void refuseAll() {
+    public void stopAcquiring() {
         stopping = true;
-        refusals.forEach(Runnable::run);
+        waiterRejections.forEach(Runnable::run);
     }
 
     boolean isStopping() {
         return stopping;
     }
 
-    int most() {
-        return most;
+    int maxKeys() {
+        return maxKeys;
     }
 
     Environment environment() {
@@ -178,24 +178,24 @@ public final class Leases implements AutoCloseable {
     }
 
     /**
-     * Takes one permit per key, which is held until {@link #giveUp} or the end of the key's lease. Returns false if too
+     * Takes one permit per key, which is held until {@link #releasePermit} or the end of the key's lease. Returns false if too
      * few permits are left.
      */
-    boolean reserve(int keys) {
-        return places.tryAcquire(keys);
+    boolean tryAcquirePermits(int keys) {
+        return keyPermits.tryAcquire(keys);
     }
 
-    void giveUp() {
-        places.release();
+    void releasePermit() {
+        keyPermits.release();
     }
 
     /**
      * Completes a pending acquisition with {@link Outcome.Stopping} when this process stops, unless it is done by then.
      */
-    void refuseOnStop(CompletableFuture<Outcome> waiter) {
+    void rejectOnStop(CompletableFuture<Outcome> waiter) {
         Runnable refuse = () -> waiter.complete(new Outcome.Stopping());
-        refusals.add(refuse);
-        waiter.whenComplete((_, _) -> refusals.remove(refuse));
+        waiterRejections.add(refuse);
+        waiter.whenComplete((_, _) -> waiterRejections.remove(refuse));
         if (stopping) {
             refuse.run();
         }
@@ -205,27 +205,27 @@ public final class Leases implements AutoCloseable {
      * Creates the initial state of a newly acquired key. A key without {@code autoRenew} starts as acknowledged,
      * because its deadline releases it even if the caller never learns of it.
      */
-    KeyNote newNote(Terms terms, Caller caller, Optional<KeyNote.Group> group) {
-        return new KeyNote(
+    KeyResumeState newResumeState(AcquireOptions options, Caller caller, Optional<KeyResumeState.GroupRef> group) {
+        return new KeyResumeState(
                 newId(),
-                terms,
+                options,
                 caller,
                 wallClock.instant(),
-                terms.leaseDuration(),
+                options.leaseDuration(),
                 environment.now(),
-                !terms.autoRenew(),
+                !options.autoRenew(),
                 Optional.empty(),
                 group);
     }
 
     String newId() {
-        byte[] bits = new byte[ID_BYTES];
+        byte[] bits = new byte[LEASE_ID_BYTES];
         environment.random().nextBytes(bits);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
     }
 
     void add(KeyLease lease) {
-        held.put(lease.id(), lease);
+        heldById.put(lease.id(), lease);
         log.atDebug()
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())
@@ -236,9 +236,9 @@ public final class Leases implements AutoCloseable {
     /** Adds a key that an earlier process acquired. */
     void addResumed(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.STREAM) {
-            orphans.add(lease.id());
+            orphanedStreamLeaseIds.add(lease.id());
         }
-        held.put(lease.id(), lease);
+        heldById.put(lease.id(), lease);
         log.atDebug()
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())
@@ -248,10 +248,10 @@ public final class Leases implements AutoCloseable {
 
     KeyGroup addGroup(String id, List<KeyLease> members) {
         KeyGroup group = new KeyGroup(id, members);
-        groups.put(id, group);
-        group.ended().thenRun(() -> {
-            remember(id, group.ending().orElseThrow());
-            groups.remove(id);
+        groupsById.put(id, group);
+        group.whenEnded().thenRun(() -> {
+            rememberEndReason(id, group.endReason().orElseThrow());
+            groupsById.remove(id);
         });
         return group;
     }
@@ -261,45 +261,45 @@ public final class Leases implements AutoCloseable {
      * handed over.
      */
     void resumeGroups(String lock) {
-        held.values().stream()
+        heldById.values().stream()
                 .filter(key -> key.lock().equals(lock) && key.group().isPresent())
                 .collect(Collectors.groupingBy(key -> key.group().orElseThrow()))
-                .forEach((group, members) -> {
-                    if (members.size() == group.size()) {
-                        addGroup(group.id(), members);
+                .forEach((groupRef, members) -> {
+                    if (members.size() == groupRef.size()) {
+                        addGroup(groupRef.id(), members);
                     } else {
-                        remember(group.id(), Ending.RESTARTED);
-                        members.forEach(key -> key.handOver(Ending.RESTARTED));
+                        rememberEndReason(groupRef.id(), EndReason.RESTARTED);
+                        members.forEach(key -> key.handOver(EndReason.RESTARTED));
                     }
                 });
     }
 
-    private void remember(String id, Ending why) {
-        synchronized (ended) {
-            ended.put(id, why);
-            if (ended.size() > most) {
-                ended.pollFirstEntry();
+    private void rememberEndReason(String id, EndReason reason) {
+        synchronized (recentEndReasons) {
+            recentEndReasons.put(id, reason);
+            if (recentEndReasons.size() > maxKeys) {
+                recentEndReasons.pollFirstEntry();
             }
         }
     }
 
-    void ended(KeyLease lease, Ending why) {
-        remember(lease.id(), why);
-        if (held.remove(lease.id()) != null) {
-            giveUp();
+    void onKeyEnded(KeyLease lease, EndReason reason) {
+        rememberEndReason(lease.id(), reason);
+        if (heldById.remove(lease.id()) != null) {
+            releasePermit();
         }
-        orphans.remove(lease.id());
-        if (stopping && held.isEmpty()) {
+        orphanedStreamLeaseIds.remove(lease.id());
+        if (stopping && heldById.isEmpty()) {
             allEnded.complete(null);
         }
         // An application may release a thousand keys a second, so only leases that ended for another reason are logged
         // at INFO.
-        (why == Ending.RELEASED ? log.atDebug() : log.atInfo())
+        (reason == EndReason.RELEASED ? log.atDebug() : log.atInfo())
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())
                 .addKeyValue("fencingToken", lease.fencingToken())
-                .addKeyValue("reason", why.reason())
+                .addKeyValue("reason", reason.label())
                 .log("key lease ended");
-        observer.accept(lease, why);
+        onLeaseEnded.accept(lease, reason);
     }
 }

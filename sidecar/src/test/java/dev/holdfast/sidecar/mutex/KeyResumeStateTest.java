@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.mutex.KeyLease.Ending;
-import dev.holdfast.sidecar.mutex.Mutex.Terms;
+import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
+import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What one version of the sidecar saves, another one reads. */
-class KeyNoteTest {
+class KeyResumeStateTest {
 
     private static final String ID = "AAAAAAAAAAAAAAAAAAAA-_";
     private static final String DIGEST = "0123456789abcdef0123456789abcdef";
@@ -26,43 +26,43 @@ class KeyNoteTest {
             + " caller=REQUEST digest=" + DIGEST + " since=1798252000123 lease=PT30S renewedAt=3,2,-1"
             + " known=false leaving=MAX_HOLD";
 
-    private static final KeyNote NOTE = new KeyNote(
+    private static final KeyResumeState NOTE = new KeyResumeState(
             ID,
-            new Terms(Duration.ofSeconds(10), Duration.ofSeconds(5), true),
+            new AcquireOptions(Duration.ofSeconds(10), Duration.ofSeconds(5), true),
             new Caller(Caller.Kind.REQUEST, DIGEST),
             Instant.ofEpochMilli(1_798_252_000_123L),
             Duration.ofSeconds(30),
             new Tick(3, 2, -1),
             false,
-            Optional.of(Ending.MAX_HOLD),
+            Optional.of(EndReason.MAX_HOLD),
             Optional.empty());
 
     @Test
     void formatStays() {
-        assertThat(NOTE.text()).isEqualTo(VERSION_1);
-        assertThat(KeyNote.parse(VERSION_1)).isEqualTo(NOTE);
+        assertThat(NOTE.serialize()).isEqualTo(VERSION_1);
+        assertThat(KeyResumeState.parse(VERSION_1)).isEqualTo(NOTE);
     }
 
     @Test
     void fieldsOfALaterVersionAreIgnored() {
-        assertThat(KeyNote.parse(VERSION_1 + " later=a=b")).isEqualTo(NOTE);
+        assertThat(KeyResumeState.parse(VERSION_1 + " later=a=b")).isEqualTo(NOTE);
     }
 
     @Test
     void emptyFieldsAndTheWaitForAVanishedHolderSurvive() {
-        Terms terms = new Terms(Duration.ofMillis(100), Contender.WHILE_VANISHED, false);
-        KeyNote note = new KeyNote(
+        AcquireOptions acquireOptions = new AcquireOptions(Duration.ofMillis(100), Contender.WHILE_VANISHED, false);
+        KeyResumeState note = new KeyResumeState(
                 ID,
-                terms,
+                acquireOptions,
                 Caller.PLAIN,
                 Instant.EPOCH,
-                terms.leaseDuration(),
+                acquireOptions.leaseDuration(),
                 Tick.of(0),
                 true,
                 Optional.empty(),
                 Optional.empty());
 
-        assertThat(KeyNote.parse(note.text())).isEqualTo(note);
+        assertThat(KeyResumeState.parse(note.serialize())).isEqualTo(note);
     }
 
     @ParameterizedTest
@@ -77,7 +77,7 @@ class KeyNoteTest {
         "leaving=MAX_HOLD, leaving=LATER"
     })
     void noteThatThisVersionDoesNotUnderstandIsRefused(String field, String instead) {
-        assertThatThrownBy(() -> KeyNote.parse(VERSION_1.replace(field, instead)))
+        assertThatThrownBy(() -> KeyResumeState.parse(VERSION_1.replace(field, instead)))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining(ID);
     }
@@ -85,14 +85,14 @@ class KeyNoteTest {
     @ParameterizedTest
     @ValueSource(strings = {"order-7", "a+b c", "100%25", "a/b#1", "größe ☃"})
     void keyIsReadFromItsNameOnTheNodes(String text) {
-        assertThat(Key.ofStored(new Key(text).stored()).text()).isEqualTo(text);
+        assertThat(Key.fromEncoded(new Key(text).encoded()).text()).isEqualTo(text);
     }
 
     @Test
     void keyOfAGroupHasAVersionThatReleasedSidecarsRefuse() {
         String text = VERSION_1.replace("version=1", "version=2") + " group=g groupSize=3";
 
-        assertThat(KeyNote.parse(text).group()).hasValue(new KeyNote.Group("g", 3));
-        assertThat(KeyNote.parse(text).text()).isEqualTo(text);
+        assertThat(KeyResumeState.parse(text).group()).hasValue(new KeyResumeState.GroupRef("g", 3));
+        assertThat(KeyResumeState.parse(text).serialize()).isEqualTo(text);
     }
 }
