@@ -117,7 +117,7 @@ final class ServedLeader implements ServedLock {
     }
 
     private void startProbe(AppHealth health, boolean presumedHealthy) {
-        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::meansStarting, onHealthCheckPassed);
+        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::isStartupFailure, onHealthCheckPassed);
         probe.start();
     }
 

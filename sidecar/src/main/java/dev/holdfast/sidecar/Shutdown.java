@@ -10,7 +10,7 @@ import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
-import dev.holdfast.sidecar.pod.PodEnd;
+import dev.holdfast.sidecar.pod.PodTerminationWatch;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.state.SavedState;
 import java.time.Duration;
@@ -35,7 +35,7 @@ record Shutdown(
         ServedLocks locks,
         KeyLeaseRegistry leases,
         Optional<PodConditions> conditions,
-        PodEnd podTermination,
+        PodTerminationWatch podTermination,
         SavedState savedState,
         StartPolicy startPolicy) {
 
@@ -78,7 +78,7 @@ record Shutdown(
             prepareSidecarRestart();
         } else {
             handOverAll(sigtermAt);
-            if (podTermination.isPodEnding()) {
+            if (podTermination.isPodTerminating()) {
                 savedState.delete();
             }
         }
@@ -136,15 +136,15 @@ record Shutdown(
         CompletableFuture<Void> rostersLeft = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         CompletableFuture<Boolean> hasEnded = conditions
-                .map(pod -> pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayBeSignalForNewImage()))
+                .map(pod -> pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayImageChangeExplainSigterm()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
         if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();
         } else {
-            Duration left = podTermination.untilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
+            Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.engines().values().forEach(engine -> engine.expireAfter(left));
-            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKilledSoon() && validityOutlastsPod()) {
+            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKillImminent() && validityOutlastsPod()) {
                 serveLastRequests(sigtermAt);
                 return;
             }
@@ -174,7 +174,7 @@ record Shutdown(
      * the pod's termination. Always false while this pod holds keys.
      */
     private boolean validityOutlastsPod() {
-        Duration reported = podTermination.lastRequests().plus(KUBELET_REPORT_DELAY);
+        Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_REPORT_DELAY);
         return leases.heldLeases().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
     }
@@ -187,7 +187,7 @@ record Shutdown(
     private void serveLastRequests(Tick sigtermAt) {
         log.info(
                 "the validity that the application was given outlasts this pod; the leases end when that validity ends, or when the kubelet reports the end of the pod");
-        sleep(podTermination.lastRequests().minusNanos(environment.now().leastSince(sigtermAt)));
+        sleep(podTermination.servingTimeAfterSigterm().minusNanos(environment.now().leastSince(sigtermAt)));
     }
 
     private void releaseAll() {

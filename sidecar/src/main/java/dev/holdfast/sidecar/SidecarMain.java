@@ -27,7 +27,7 @@ import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.pod.CpuWatch;
-import dev.holdfast.sidecar.pod.PodEnd;
+import dev.holdfast.sidecar.pod.PodTerminationWatch;
 import dev.holdfast.sidecar.pod.PodWatch;
 import dev.holdfast.sidecar.pod.ReadinessWatch;
 import dev.holdfast.sidecar.pod.StartPolicy;
@@ -106,7 +106,7 @@ public final class SidecarMain {
     private final SidecarMetrics metrics;
     private final Optional<PodConditions> podConditions;
     private final CpuWatch cpuWatch;
-    private final PodEnd podTermination;
+    private final PodTerminationWatch podTermination;
     private final PodWatch podWatch;
     private final ConfigWatch configWatch;
 
@@ -138,9 +138,9 @@ public final class SidecarMain {
         pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
-        this.podTermination = new PodEnd(environment, pod, this::onKillDeadlineKnown);
+        this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
-        this.podWatch = startPolicy.watch(
+        this.podWatch = startPolicy.startPodWatch(
                 environment, pod, locks.leaderElections(), locks::setPodPriority, podConditions.flatMap(_ -> savedState.unstartedNote()));
         this.configWatch = new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
     }
@@ -258,7 +258,7 @@ public final class SidecarMain {
         podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::flags));
         metrics.add(election);
         election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
-        return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onSignOfLife());
+        return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onApplicationActivity());
     }
 
     private ServedShards createShardsLock(LockConfig lock) {
@@ -292,11 +292,11 @@ public final class SidecarMain {
 
     private void serve() throws InterruptedException {
         savedState.resume(() -> locks.resume(metrics));
-        ApiServer api = createApiServer().onCall(podWatch::onSignOfLife);
+        ApiServer api = createApiServer().onCall(podWatch::onApplicationActivity);
         if (startPolicy.delaysHandOvers()) {
             apiForDelayedHandOvers = Optional.of(api);
         }
-        HealthServer health = createHealthServer().onPreStopHook(podTermination::onHook).exposeClusterHolderRoute(api);
+        HealthServer health = createHealthServer().onPreStopHook(podTermination::onPreStopHook).exposeClusterHolderRoute(api);
         // Start the API before the health server, because the first server adopts the socket that was bound early.
         Future<?> listening = api.listen(config.apiPort(), config.localDevAddress()).compose(_ -> {
             sockets.startAccepting();
@@ -315,12 +315,12 @@ public final class SidecarMain {
             return;
         }
         if (config.isDebugCopy()) {
-            log.warn(startPolicy.warningWithoutLocks(DEBUG_COPY_MESSAGE));
+            log.warn(startPolicy.formatNoLocksWarning(DEBUG_COPY_MESSAGE));
             return;
         }
         apiListening.complete(null);
         configWatch.readInitialLabels();
-        startPolicy.orderLocks(locks.leaderElections());
+        startPolicy.enforceLockOrder(locks.leaderElections());
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         podConditions.ifPresent(PodConditions::start);
@@ -346,7 +346,7 @@ public final class SidecarMain {
         SeenWorkers seen = savedState.readSeenWorkers();
         WorkerReportLogger workerReportLogger = new WorkerReportLogger();
         return new ApiServer.WorkerSettings(
-                startPolicy.workerKind(), seen.histories(), cpuWatch::isStarved, locks::unhealthyReason, (lock, report) -> {
+                startPolicy.leaderLockKind(), seen.histories(), cpuWatch::isStarved, locks::unhealthyReason, (lock, report) -> {
                     seen.put(lock, report.history());
                     workerReportLogger.onReport(lock, report);
                     locks.onWorkerReport(lock, report);
@@ -356,10 +356,10 @@ public final class SidecarMain {
     private HealthServer createHealthServer() {
         Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isDebugCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
-                .whyNotStart(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
-                .or(podWatch::whyNotStart);
-        HealthServer server = new HealthServer(vertx, startPolicy.awaitedLocks(locks.leaderElections()), metrics::scrape)
-                .withProbeChecks(podWatch::whyRestart, whyNotStart);
+                .startupBlockReason(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
+                .or(podWatch::startupBlockReason);
+        HealthServer server = new HealthServer(vertx, startPolicy.locksRequiredForStartup(locks.leaderElections()), metrics::scrape)
+                .withProbeChecks(podWatch::livenessFailureReason, whyNotStart);
         return StopOnLossGuard.fromEnvironment(System.getenv(), locks.leaderElections()).map(server::withStopOnLossGuard).orElse(server);
     }
 
@@ -408,7 +408,7 @@ public final class SidecarMain {
         startupFinished.join();
         configWatch.close();
         new Shutdown(environment, locks, keyLeaseRegistry, podConditions, podTermination, savedState, startPolicy)
-                .run(signal, podWatch.hasAskedForRestart());
+                .run(signal, podWatch.hasRequestedRestart());
     }
 
     private static void logAndExit(String message, int code) {

@@ -63,7 +63,7 @@ final class SimulatedPod implements WorkerHost {
         this.election = new VirtualElection(engine, lock, process, ElectionFault.NONE).election;
         StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
         this.priority = new Priority(election, start, process, () -> {});
-        this.workers = new Workers(start.workerKind(), this, WorkerReport.History.NONE);
+        this.workers = new Workers(start.leaderLockKind(), this, WorkerReport.History.NONE);
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
         priority.setPodPriority(Standing.STARTING);
         process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPodPriority(Standing.WORKS));

@@ -22,27 +22,27 @@ public final class CpuWatch {
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
-    static final Duration PERIOD = Duration.ofSeconds(5);
+    static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
     /**
      * How long the sidecar must have had enough CPU before it stops counting as starved. Without this delay, the state
      * would flap near the threshold.
      */
-    static final Duration RECOVERY = Duration.ofSeconds(30);
+    static final Duration RECOVERY_DELAY = Duration.ofSeconds(30);
 
     /** The sidecar is starved if the timer thread waits for a CPU for at least this fraction of a check interval. */
-    private static final double STARVED_SHARE = 0.4;
+    private static final double STARVATION_THRESHOLD = 0.4;
 
     private final Environment environment;
-    private final LongSupplier waited;
+    private final LongSupplier cpuWaitNanos;
     private final Consumer<Boolean> onChange;
 
     // Only timer callbacks write these fields.
-    private Tick checkedAt;
-    private Tick starvedAt;
-    private long waitedBefore;
+    private Tick lastCheckedAt;
+    private Tick lastStarvedAt;
+    private long previousCpuWaitNanos;
     private volatile boolean isStarved;
-    private volatile long starvedNanos;
+    private volatile long totalStarvedNanos;
 
     /**
      * Creates a watch, which does nothing before {@link #start}.
@@ -50,27 +50,27 @@ public final class CpuWatch {
      * @param onChange receives whether the sidecar lacks CPU, and must not block
      */
     public CpuWatch(Environment environment, Consumer<Boolean> onChange) {
-        this(environment, CpuWatch::waitedByThisThread, onChange);
+        this(environment, CpuWatch::currentThreadCpuWaitNanos, onChange);
     }
 
     /**
      * Creates a watch with a custom source of CPU wait time.
      *
-     * @param waited returns the total nanoseconds that the calling thread has waited for a CPU
+     * @param cpuWaitNanos returns the total nanoseconds that the calling thread has waited for a CPU
      */
-    CpuWatch(Environment environment, LongSupplier waited, Consumer<Boolean> onChange) {
+    CpuWatch(Environment environment, LongSupplier cpuWaitNanos, Consumer<Boolean> onChange) {
         this.environment = environment;
-        this.waited = waited;
+        this.cpuWaitNanos = cpuWaitNanos;
         this.onChange = onChange;
-        this.checkedAt = environment.now();
-        this.starvedAt = checkedAt;
+        this.lastCheckedAt = environment.now();
+        this.lastStarvedAt = lastCheckedAt;
     }
 
     /**
      * The total nanoseconds that the calling thread has spent in the kernel's run queue. Zero on systems that do not
      * report it, such as gVisor or macOS.
      */
-    static long waitedByThisThread() {
+    static long currentThreadCpuWaitNanos() {
         try (InputStream statistics = new FileInputStream("/proc/thread-self/schedstat")) {
             String[] fields = new String(statistics.readNBytes(64), StandardCharsets.US_ASCII).split(" ", -1);
             return fields.length < 3 ? 0 : Long.parseLong(fields[1]);
@@ -80,7 +80,7 @@ public final class CpuWatch {
     }
 
     public void start() {
-        environment.after(PERIOD.toNanos(), this::check);
+        environment.after(CHECK_INTERVAL.toNanos(), this::check);
     }
 
     public boolean isStarved() {
@@ -88,34 +88,34 @@ public final class CpuWatch {
     }
 
     public double starvedSeconds() {
-        return starvedNanos / 1e9;
+        return totalStarvedNanos / 1e9;
     }
 
     private synchronized void check() {
         Tick now = environment.now();
-        long elapsed = now.mostSince(checkedAt);
-        long total = waited.getAsLong();
-        double share = (double) (total - waitedBefore) / (double) elapsed;
-        checkedAt = now;
-        waitedBefore = total;
-        if (share >= STARVED_SHARE) {
-            starvedAt = now;
-            starvedNanos += elapsed;
+        long elapsed = now.mostSince(lastCheckedAt);
+        long total = cpuWaitNanos.getAsLong();
+        double waitFraction = (double) (total - previousCpuWaitNanos) / (double) elapsed;
+        lastCheckedAt = now;
+        previousCpuWaitNanos = total;
+        if (waitFraction >= STARVATION_THRESHOLD) {
+            lastStarvedAt = now;
+            totalStarvedNanos += elapsed;
             if (!isStarved) {
                 log.atWarn()
-                        .addKeyValue("waitedPercent", Math.min(100, Math.round(100 * share)))
+                        .addKeyValue("waitedPercent", Math.min(100, Math.round(100 * waitFraction)))
                         .log("this sidecar lacks CPU, and may lose its locks; raise the pod's annotation "
                                 + PodContract.CPU_REQUEST_ANNOTATION + ", and its CPU limit if it has one");
-                change(true);
+                setStarved(true);
             }
-        } else if (isStarved && now.leastSince(starvedAt) >= RECOVERY.toNanos()) {
+        } else if (isStarved && now.leastSince(lastStarvedAt) >= RECOVERY_DELAY.toNanos()) {
             log.info("this sidecar has enough CPU again");
-            change(false);
+            setStarved(false);
         }
         start();
     }
 
-    private void change(boolean starved) {
+    private void setStarved(boolean starved) {
         isStarved = starved;
         onChange.accept(starved);
     }

@@ -9,15 +9,15 @@ import java.util.Optional;
 public interface PodWatch {
 
     /** Records that the application has called the sidecar's API, or has passed its health check. */
-    default void onSignOfLife() {}
+    default void onApplicationActivity() {}
 
     /** Why the sidecar's liveness probe fails; empty if it passes. */
-    default Optional<String> whyRestart() {
+    default Optional<String> livenessFailureReason() {
         return Optional.empty();
     }
 
     /** Why the startup probe fails even if this pod holds its locks; empty if there is no such reason. */
-    default Optional<String> whyNotStart() {
+    default Optional<String> startupBlockReason() {
         return Optional.empty();
     }
 
@@ -25,7 +25,7 @@ public interface PodWatch {
      * Whether the sidecar has failed its liveness probe on purpose, to be restarted. If so, SIGTERM must not start a
      * hand-over unless the pod is terminating.
      */
-    default boolean hasAskedForRestart() {
+    default boolean hasRequestedRestart() {
         return false;
     }
 }

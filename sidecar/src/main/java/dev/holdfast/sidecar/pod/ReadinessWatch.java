@@ -9,55 +9,55 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Detects when this pod's containers become ready for the first time. {@link Candidacy} already polls the pod until
+ * Detects when this pod's containers become ready for the first time. {@link PodPriorityWatch} already polls the pod until
  * they run steadily, so a pod that is ready by then causes no extra request. Thread-safe, and never blocks.
  */
 public final class ReadinessWatch {
 
     /** The amount by which the delay grows from one read of the pod to the next. */
-    private static final Duration STEP = Duration.ofSeconds(5);
+    private static final Duration POD_READ_DELAY_INCREMENT = Duration.ofSeconds(5);
 
     /**
      * Limits polling to ten minutes in total. If the readiness probe passes only in the holder, a healthy standby never
      * becomes ready.
      */
-    private static final int MOST_READS = 15;
+    private static final int MAX_POD_READS = 15;
 
     private final Environment environment;
     private final OwnPod pod;
     private final Consumer<Boolean> onReadiness;
-    private final BooleanSupplier isAwaited;
+    private final BooleanSupplier isReadinessAwaited;
     private boolean hasBeenReady;
-    private int reads;
-    private Environment.Timer nextRead = () -> {};
+    private int podReadCount;
+    private Environment.Timer podReadTimer = () -> {};
 
     /**
      * Creates a watch, which does nothing before {@link #start}.
      *
      * @param onReadiness receives the pod's readiness after each read, up to and including the first {@code true}
-     * @param isAwaited whether becoming ready would raise the pod's priority for any lock
+     * @param isReadinessAwaited whether becoming ready would raise the pod's priority for any lock
      */
     public ReadinessWatch(
-            Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier isAwaited) {
+            Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier isReadinessAwaited) {
         this.environment = environment;
         this.pod = pod;
         this.onReadiness = onReadiness;
-        this.isAwaited = isAwaited;
+        this.isReadinessAwaited = isReadinessAwaited;
     }
 
     public void start() {
-        pod.observe(this::onPod);
+        pod.observe(this::onPodUpdate);
     }
 
-    private synchronized void onPod(PodView view) {
+    private synchronized void onPodUpdate(PodView view) {
         if (hasBeenReady) {
             return;
         }
-        nextRead.cancel();
+        podReadTimer.cancel();
         hasBeenReady = view.isReady();
         onReadiness.accept(hasBeenReady);
-        if (view.containers() == ContainersPhase.STEADY && reads < MOST_READS && isAwaited.getAsBoolean()) {
-            nextRead = environment.after(STEP.multipliedBy(++reads).toNanos(), pod::read);
+        if (view.containers() == ContainersPhase.STEADY && podReadCount < MAX_POD_READS && isReadinessAwaited.getAsBoolean()) {
+            podReadTimer = environment.after(POD_READ_DELAY_INCREMENT.multipliedBy(++podReadCount).toNanos(), pod::read);
         }
     }
 }

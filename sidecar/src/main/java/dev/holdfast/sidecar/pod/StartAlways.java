@@ -18,39 +18,39 @@ import java.util.function.Supplier;
 record StartAlways() implements StartPolicy {
 
     @Override
-    public PodWatch watch(
+    public PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> note) {
+            Optional<Path> restartMarkerFile) {
         if (leaders.isEmpty()) {
             return new PodWatch() {};
         }
-        Candidacy candidacy = new Candidacy(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
+        PodPriorityWatch podPriorityWatch = new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
         leaders.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
-                candidacy.onHeld(event instanceof ElectionEvent.Acquired);
+                podPriorityWatch.onLockHeldChanged(event instanceof ElectionEvent.Acquired);
             }
         }));
-        return candidacy;
+        return podPriorityWatch;
     }
 
     @Override
-    public void orderLocks(List<Election> leaders) {}
+    public void enforceLockOrder(List<Election> leaders) {}
 
     @Override
-    public List<Election> awaitedLocks(List<Election> leaders) {
+    public List<Election> locksRequiredForStartup(List<Election> leaders) {
         return List.of();
     }
 
     @Override
-    public Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum) {
-        return whyNoQuorum.get();
+    public Optional<String> startupBlockReason(Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
+        return noQuorumReason.get();
     }
 
     @Override
-    public String warningWithoutLocks(String reason) {
+    public String formatNoLocksWarning(String reason) {
         return reason;
     }
 
@@ -60,12 +60,12 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public boolean meansStarting(Exception probeFailure) {
+    public boolean isStartupFailure(Exception probeFailure) {
         return false;
     }
 
     @Override
-    public Workers.Kind workerKind() {
+    public Workers.Kind leaderLockKind() {
         return Workers.Kind.LEADER;
     }
 

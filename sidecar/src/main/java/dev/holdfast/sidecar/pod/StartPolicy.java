@@ -42,33 +42,33 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      *
      * @param leaders the elections of all Leader locks
      * @param onPriority sets the pod's priority for all of those locks
-     * @param note the path of a marker file that survives a sidecar restart; empty if there is none, or if the pod
+     * @param restartMarkerFile the path of a marker file that survives a sidecar restart; empty if there is none, or if the pod
      *     cannot be read from the API server
      */
-    PodWatch watch(
+    PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> note);
+            Optional<Path> restartMarkerFile);
 
     /** Sets the order in which the pod acquires its Leader locks, if it needs one. Call it before the elections start. */
-    void orderLocks(List<Election> leaders);
+    void enforceLockOrder(List<Election> leaders);
 
     /** The locks that the pod must hold before its startup probe passes. */
-    List<Election> awaitedLocks(List<Election> leaders);
+    List<Election> locksRequiredForStartup(List<Election> leaders);
 
     /**
      * Returns why the startup probe must fail regardless of the locks that the pod holds; empty if there is no such
      * reason.
      *
-     * @param whyNoLocks present if this pod never acquires a lock
-     * @param whyNoQuorum supplies a reason while the sidecar waits for its first quorum of Redis nodes
+     * @param noLocksReason present if this pod never acquires a lock
+     * @param noQuorumReason supplies a reason while the sidecar waits for its first quorum of Redis nodes
      */
-    Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum);
+    Optional<String> startupBlockReason(Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason);
 
     /** Builds the warning to log when this pod will never acquire a lock, from the given reason. */
-    String warningWithoutLocks(String reason);
+    String formatNoLocksWarning(String reason);
 
     /** Whether the pod campaigns before the first success of its {@code appHealth}. */
     boolean isHealthyBeforeFirstProbe();
@@ -77,10 +77,10 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      * Whether this failure of the {@code appHealth} check indicates that a container is starting. If so, failures are
      * ignored until the next success.
      */
-    boolean meansStarting(Exception probeFailure);
+    boolean isStartupFailure(Exception probeFailure);
 
     /** The kind of this pod's Leader locks, which determines what happens to a term that has lost its worker. */
-    Workers.Kind workerKind();
+    Workers.Kind leaderLockKind();
 
     /**
      * Whether a hand-over requested by the operator must wait until the application shows that it would notice the

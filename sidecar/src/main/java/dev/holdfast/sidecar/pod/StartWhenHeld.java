@@ -21,22 +21,22 @@ import java.util.function.Supplier;
  * never poll, and Kubernetes restarts its containers without repeating the sidecar's startup probe. So the pod keeps
  * its locks for as long as a container may run.
  *
- * @param stopsOnLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers
+ * @param stopsContainersOnLockLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers
  *     after a hand-over
- * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
+ * @param wasStartBlockedAtLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
  *     container
  */
-record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements StartPolicy {
+record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedAtLaunch) implements StartPolicy {
 
     @Override
-    public PodWatch watch(
+    public PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> note) {
-        return note.<PodWatch>map(file -> new UnstartedHolder(
-                        environment, pod, new UnstartedHolder.Elections(leaders, onPriority), file, startedBlocked))
+            Optional<Path> restartMarkerFile) {
+        return restartMarkerFile.<PodWatch>map(file -> new UnstartedHolderWatch(
+                        environment, pod, new UnstartedHolderWatch.ElectionPodLocks(leaders, onPriority), file, wasStartBlockedAtLaunch))
                 .orElseGet(() -> new PodWatch() {});
     }
 
@@ -45,7 +45,7 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
      * prevents a deadlock between two pods.
      */
     @Override
-    public void orderLocks(List<Election> leaders) {
+    public void enforceLockOrder(List<Election> leaders) {
         List<Election> ordered =
                 leaders.stream().sorted(Comparator.comparing(Election::lock)).toList();
         for (int i = 0; i + 1 < ordered.size(); i++) {
@@ -64,17 +64,17 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
     }
 
     @Override
-    public List<Election> awaitedLocks(List<Election> leaders) {
+    public List<Election> locksRequiredForStartup(List<Election> leaders) {
         return leaders;
     }
 
     @Override
-    public Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum) {
-        return whyNoLocks;
+    public Optional<String> startupBlockReason(Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
+        return noLocksReason;
     }
 
     @Override
-    public String warningWithoutLocks(String reason) {
+    public String formatNoLocksWarning(String reason) {
         return reason + "; with WhenHeld, the containers of this pod never start";
     }
 
@@ -89,18 +89,18 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
      * restarts, because no startup probe checks them again.
      */
     @Override
-    public boolean meansStarting(Exception probeFailure) {
+    public boolean isStartupFailure(Exception probeFailure) {
         return probeFailure instanceof ConnectException;
     }
 
     @Override
-    public Workers.Kind workerKind() {
+    public Workers.Kind leaderLockKind() {
         return Workers.Kind.WHEN_HELD;
     }
 
     @Override
     public boolean delaysHandOvers() {
-        return !stopsOnLoss;
+        return !stopsContainersOnLockLoss;
     }
 
     @Override

@@ -14,8 +14,8 @@ class CpuWatchTest {
     private final CpuWatch watch = new CpuWatch(time, () -> waited, changes::add);
 
     private void period(int waitedPercent) {
-        waited += CpuWatch.PERIOD.toNanos() * waitedPercent / 100;
-        time.advance(CpuWatch.PERIOD);
+        waited += CpuWatch.CHECK_INTERVAL.toNanos() * waitedPercent / 100;
+        time.advance(CpuWatch.CHECK_INTERVAL);
     }
 
     @Test
@@ -36,12 +36,12 @@ class CpuWatchTest {
             period(0);
             period(80);
         }
-        time.advance(CpuWatch.RECOVERY.minus(CpuWatch.PERIOD));
+        time.advance(CpuWatch.RECOVERY_DELAY.minus(CpuWatch.CHECK_INTERVAL));
 
         assertThat(watch.isStarved()).isTrue();
-        time.advance(CpuWatch.PERIOD);
+        time.advance(CpuWatch.CHECK_INTERVAL);
 
         assertThat(changes).containsExactly(true, false);
-        assertThat(watch.starvedSeconds()).isEqualTo(10.0 * CpuWatch.PERIOD.toSeconds());
+        assertThat(watch.starvedSeconds()).isEqualTo(10.0 * CpuWatch.CHECK_INTERVAL.toSeconds());
     }
 }

@@ -38,22 +38,22 @@ class StartPolicyTest {
     void applicationThatPollsWaitsOnlyForAQuorum(Start start) {
         StartPolicy policy = StartPolicy.of(start, Map.of());
 
-        assertThat(policy.whyNotStart(NO_LOCKS, Optional::empty)).isEmpty();
-        assertThat(policy.whyNotStart(Optional.empty(), () -> NO_QUORUM)).isEqualTo(NO_QUORUM);
-        assertThat(policy.meansStarting(new ConnectException())).isFalse();
+        assertThat(policy.startupBlockReason(NO_LOCKS, Optional::empty)).isEmpty();
+        assertThat(policy.startupBlockReason(Optional.empty(), () -> NO_QUORUM)).isEqualTo(NO_QUORUM);
+        assertThat(policy.isStartupFailure(new ConnectException())).isFalse();
         assertThat(policy.delaysHandOvers()).isFalse();
     }
 
     @Test
     void withWhenHeldAPodWithoutLocksNeverStarts() {
-        assertThat(whenHeld.whyNotStart(NO_LOCKS, Optional::empty)).isEqualTo(NO_LOCKS);
-        assertThat(whenHeld.whyNotStart(Optional.empty(), () -> NO_QUORUM)).isEmpty();
+        assertThat(whenHeld.startupBlockReason(NO_LOCKS, Optional::empty)).isEqualTo(NO_LOCKS);
+        assertThat(whenHeld.startupBlockReason(Optional.empty(), () -> NO_QUORUM)).isEmpty();
     }
 
     @Test
     void withWhenHeldOnlyARefusedConnectionMeansThatAContainerStarts() {
-        assertThat(whenHeld.meansStarting(new ConnectException())).isTrue();
-        assertThat(whenHeld.meansStarting(new IOException("status 500"))).isFalse();
+        assertThat(whenHeld.isStartupFailure(new ConnectException())).isTrue();
+        assertThat(whenHeld.isStartupFailure(new IOException("status 500"))).isFalse();
     }
 
     @Test
@@ -76,7 +76,7 @@ class StartPolicyTest {
         FakeTime time = new FakeTime();
         FakePod pod = new FakePod(time);
         List<Standing> priorities = new ArrayList<>();
-        StartPolicy.of(start, Map.of()).watch(time, pod, leaders, priorities::add, Optional.empty());
+        StartPolicy.of(start, Map.of()).startPodWatch(time, pod, leaders, priorities::add, Optional.empty());
 
         pod.containersPhase = ContainersPhase.FAILING;
         pod.publishState();

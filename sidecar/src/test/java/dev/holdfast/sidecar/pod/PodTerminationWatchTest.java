@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** When the sidecar expects the kubelet to kill the application. */
-class PodEndTest {
+class PodTerminationWatchTest {
 
     private static final Duration GRACE = ofSeconds(30);
 
@@ -23,14 +23,14 @@ class PodEndTest {
     /** Counted from the start of the test. */
     private final List<Duration> kills = new ArrayList<>();
 
-    private final PodEnd end =
-            new PodEnd(time, pod, left -> kills.add(time.sinceStart().plus(left)));
+    private final PodTerminationWatch end =
+            new PodTerminationWatch(time, pod, left -> kills.add(time.sinceStart().plus(left)));
 
     @Test
     void gracePeriodCountsFromTheHookAlsoIfTheApiServerAnswersLate() {
         pod.terminationState = new TerminationState.Terminating(GRACE, false);
         pod.isResponsive = false;
-        end.onHook();
+        end.onPreStopHook();
         time.advance(ofSeconds(7));
 
         pod.publishState();
@@ -41,25 +41,25 @@ class PodEndTest {
     @Test
     void hookOfTheApplicationMayDelayTheKill() {
         pod.terminationState = new TerminationState.Terminating(GRACE, true);
-        end.onHook();
+        end.onPreStopHook();
         time.advance(ofSeconds(1));
 
         assertThat(kills).containsExactly(ofMillis(31_700));
-        assertThat(end.untilKilled(false)).isEqualTo(ofMillis(500));
-        assertThat(end.untilKilled(true))
+        assertThat(end.maxRuntimeAfterSigterm(false)).isEqualTo(ofMillis(500));
+        assertThat(end.maxRuntimeAfterSigterm(true))
                 .as("such an application gets two more seconds")
                 .isGreaterThan(ofSeconds(2));
     }
 
     @Test
     void callOfAStrangerChangesNothingAndDoesNotCountLater() {
-        end.onHook();
+        end.onPreStopHook();
         time.advance(ofSeconds(100));
         pod.terminationState = new TerminationState.Terminating(GRACE, false);
         pod.publishState();
         assertThat(kills).isEmpty();
 
-        end.onHook();
+        end.onPreStopHook();
         time.advance(FakePod.RESPONSE_DELAY);
 
         assertThat(kills).containsExactly(ofMillis(130_500));
@@ -68,13 +68,13 @@ class PodEndTest {
     @Test
     void floodOfCallsCausesFewRequestsAndDoesNotHideTheEnd() {
         for (int i = 0; i < 6000; i++) {
-            end.onHook();
+            end.onPreStopHook();
             time.advance(ofMillis(100));
         }
         assertThat(pod.reads).as("in ten minutes").isLessThan(45);
 
         pod.terminationState = new TerminationState.Terminating(GRACE, false);
-        end.onHook();
+        end.onPreStopHook();
         time.advance(ofSeconds(17));
 
         assertThat(kills).containsExactly(ofMillis(630_500));
@@ -83,7 +83,7 @@ class PodEndTest {
     @Test
     void evictionWithoutAGracePeriodNamesNoTime() {
         pod.terminationState = new TerminationState.EvictionPending();
-        end.onHook();
+        end.onPreStopHook();
         time.advance(GRACE);
 
         assertThat(kills).isEmpty();

@@ -13,13 +13,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A pod's standing, and when it offers its locks to others. */
-class CandidacyTest {
+class PodPriorityWatchTest {
 
     private final FakeTime time = new FakeTime();
     private final FakePod pod = new FakePod(time);
     private final List<Standing> standings = new ArrayList<>();
     private int offers;
-    private final Candidacy candidacy = new Candidacy(time, pod, standings::add, () -> offers++);
+    private final PodPriorityWatch podPriorityWatch = new PodPriorityWatch(time, pod, standings::add, () -> offers++);
 
     private void show(ContainersPhase containersPhase) {
         pod.containersPhase = containersPhase;
@@ -28,7 +28,7 @@ class CandidacyTest {
 
     private void callFor(int seconds) {
         for (int i = 0; i < seconds; i++) {
-            candidacy.onSignOfLife();
+            podPriorityWatch.onApplicationActivity();
             time.advance(ofSeconds(1));
         }
     }
@@ -37,7 +37,7 @@ class CandidacyTest {
     void oneCallProvesThatTheApplicationWorksWithoutTheApiServer() {
         pod.isResponsive = false;
 
-        candidacy.onSignOfLife();
+        podPriorityWatch.onApplicationActivity();
 
         assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
     }
@@ -71,7 +71,7 @@ class CandidacyTest {
     void callsBetweenCrashesDoNotCountAsWork() {
         show(ContainersPhase.FAILING);
         for (int crash = 0; crash < 5; crash++) {
-            candidacy.onSignOfLife();
+            podPriorityWatch.onApplicationActivity();
             time.advance(ofSeconds(20));
             assertThat(standings).endsWith(Standing.STARTING, Standing.FAILING);
         }
@@ -94,21 +94,21 @@ class CandidacyTest {
     @Test
     void failingHolderOffersItsLocksAtOnceAndThenEverySecond() {
         show(ContainersPhase.STEADY);
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.FAILING);
         assertThat(offers).isOne();
         pod.isResponsive = false;
         time.advance(ofSeconds(5));
         assertThat(offers).isEqualTo(6);
 
-        candidacy.onHeld(false);
+        podPriorityWatch.onLockHeldChanged(false);
         time.advance(ofMinutes(1));
         assertThat(offers).isEqualTo(6);
     }
 
     @Test
     void holderWhoseContainersDoNotStartOffersItsLocksAfterTenSeconds() {
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.WAITING);
 
         time.advance(ofSeconds(9));
@@ -120,7 +120,7 @@ class CandidacyTest {
 
     @Test
     void holderOfANewWorkloadKeepsItsLocksWhileItsContainersAreNew() {
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.WAITING);
         time.advance(ofSeconds(5));
         pod.containersPhase = ContainersPhase.NEW;
@@ -133,7 +133,7 @@ class CandidacyTest {
 
     @Test
     void oneCrashOfTheHoldersApplicationMovesNothing() {
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.STEADY);
         time.advance(ofMinutes(1));
 
@@ -147,7 +147,7 @@ class CandidacyTest {
 
     @Test
     void holderReadsItsPodOnceWhenItsApplicationFallsSilent() {
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.STEADY);
         callFor(60);
         time.advance(ofSeconds(7));
@@ -160,7 +160,7 @@ class CandidacyTest {
 
     @Test
     void podThatEndsComesLastButKeepsItsLocks() {
-        candidacy.onHeld(true);
+        podPriorityWatch.onLockHeldChanged(true);
         pod.terminationState = new TerminationState.Terminating(ofSeconds(30), false);
 
         show(ContainersPhase.FAILING);

@@ -18,17 +18,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A {@code WhenHeld} pod without an image gives its locks back only when no container can start any more. */
-class UnstartedHolderTest {
+class UnstartedHolderWatchTest {
 
     @TempDir
     private Path state;
 
     /** One process of the sidecar, which holds its locks, in a pod whose image is missing. */
-    private final class Sidecar implements UnstartedHolder.PodLocks {
+    private final class Sidecar implements UnstartedHolderWatch.PodLocks {
         final FakeTime time = new FakeTime();
         final FakePod pod = new FakePod(time);
         final CompletableFuture<Void> handOverBegun = new CompletableFuture<>();
-        final UnstartedHolder holder;
+        final UnstartedHolderWatch holder;
         boolean isBetterWaiting = true;
         boolean isHeld = true;
 
@@ -37,7 +37,7 @@ class UnstartedHolderTest {
         }
 
         Sidecar(int restarts, ContainerCreationGate containerCreationGate, boolean startedBlocked) {
-            holder = new UnstartedHolder(time, pod, this, state.resolve("unstarted"), startedBlocked);
+            holder = new UnstartedHolderWatch(time, pod, this, state.resolve("unstarted"), startedBlocked);
             pod.containerCreationGate = containerCreationGate;
             pod.containersPhase = ContainersPhase.FAILING;
             pod.isCreated = false;
@@ -56,12 +56,12 @@ class UnstartedHolderTest {
         }
 
         @Override
-        public CompletableFuture<Boolean> isBetterWaiting() {
+        public CompletableFuture<Boolean> isBetterCandidateWaiting() {
             return CompletableFuture.completedFuture(isBetterWaiting);
         }
 
         @Override
-        public CompletableFuture<?> giveBack() {
+        public CompletableFuture<?> handOverAll() {
             isHeld = false;
             return handOverBegun;
         }
@@ -70,9 +70,9 @@ class UnstartedHolderTest {
     private Sidecar askedForRestart() {
         Sidecar first = new Sidecar(0);
         first.time.advance(ofSeconds(9));
-        assertThat(first.holder.whyRestart()).isEmpty();
+        assertThat(first.holder.livenessFailureReason()).isEmpty();
         first.time.advance(ofSeconds(5));
-        assertThat(first.holder.whyRestart()).isPresent();
+        assertThat(first.holder.livenessFailureReason()).isPresent();
         assertThat(first.isHeld).as("a container may start at any time").isTrue();
         return first;
     }
@@ -87,11 +87,11 @@ class UnstartedHolderTest {
         next.pod.sidecarRestarts = 1;
         next.time.advance(ofSeconds(5));
         assertThat(next.isHeld).isFalse();
-        assertThat(next.holder.whyNotStart()).isPresent();
+        assertThat(next.holder.startupBlockReason()).isPresent();
         next.handOverBegun.complete(null);
 
-        assertThat(next.holder.whyNotStart()).isEmpty();
-        assertThat(new Sidecar(2).holder.whyNotStart()).as("the note is gone").isEmpty();
+        assertThat(next.holder.startupBlockReason()).isEmpty();
+        assertThat(new Sidecar(2).holder.startupBlockReason()).as("the note is gone").isEmpty();
     }
 
     @Test
@@ -105,8 +105,8 @@ class UnstartedHolderTest {
         next.time.advance(ofMinutes(20));
 
         assertThat(next.isHeld).isTrue();
-        assertThat(next.holder.whyNotStart()).isEmpty();
-        assertThat(next.holder.whyRestart()).isEmpty();
+        assertThat(next.holder.startupBlockReason()).isEmpty();
+        assertThat(next.holder.livenessFailureReason()).isEmpty();
     }
 
     @Test
@@ -115,19 +115,19 @@ class UnstartedHolderTest {
 
         first.pod.isCreated = true;
         first.time.advance(ofSeconds(5));
-        assertThat(first.holder.whyRestart()).isEmpty();
-        assertThat(first.holder.hasAskedForRestart())
+        assertThat(first.holder.livenessFailureReason()).isEmpty();
+        assertThat(first.holder.hasRequestedRestart())
                 .as("the signal may be on its way")
                 .isTrue();
         first.time.advance(ofSeconds(10));
 
-        assertThat(first.holder.hasAskedForRestart()).isFalse();
+        assertThat(first.holder.hasRequestedRestart()).isFalse();
     }
 
     private Sidecar blockedAndAskedForRestart() {
         Sidecar first = new Sidecar(0, ContainerCreationGate.ALLOWED, false);
         first.time.advance(ofMinutes(1));
-        assertThat(first.holder.whyRestart()).isPresent();
+        assertThat(first.holder.livenessFailureReason()).isPresent();
         assertThat(first.pod.containerCreationGate).isEqualTo(ContainerCreationGate.BLOCKED);
         return first;
     }
@@ -160,7 +160,7 @@ class UnstartedHolderTest {
         next.time.advance(ofMinutes(1));
 
         assertThat(next.isHeld).isTrue();
-        assertThat(next.holder.whyNotStart()).isEmpty();
+        assertThat(next.holder.startupBlockReason()).isEmpty();
         assertThat(next.pod.containerCreationGate).isEqualTo(ContainerCreationGate.ALLOWED);
     }
 
@@ -180,7 +180,7 @@ class UnstartedHolderTest {
 
         first.time.advance(ofMinutes(20));
 
-        assertThat(first.holder.whyRestart()).isEmpty();
+        assertThat(first.holder.livenessFailureReason()).isEmpty();
     }
 
     @Test
@@ -190,7 +190,7 @@ class UnstartedHolderTest {
 
         first.time.advance(ofMinutes(20));
 
-        assertThat(first.holder.whyRestart()).isEmpty();
+        assertThat(first.holder.livenessFailureReason()).isEmpty();
     }
 
     @Test
@@ -200,7 +200,7 @@ class UnstartedHolderTest {
 
         first.time.advance(ofMinutes(20));
 
-        assertThat(first.holder.whyRestart()).isEmpty();
+        assertThat(first.holder.livenessFailureReason()).isEmpty();
     }
 
     @Test
@@ -208,17 +208,17 @@ class UnstartedHolderTest {
         Sidecar restarted = new Sidecar(1);
 
         restarted.time.advance(ofMinutes(10));
-        assertThat(restarted.holder.whyRestart()).isEmpty();
+        assertThat(restarted.holder.livenessFailureReason()).isEmpty();
         restarted.time.advance(ofMinutes(1));
 
-        assertThat(restarted.holder.whyRestart()).isPresent();
+        assertThat(restarted.holder.livenessFailureReason()).isPresent();
     }
 
     @Test
     void podThatGivesBackItsLocksLetsOthersGoFirst() {
         List<Standing> priorities = new ArrayList<>();
 
-        assertThat(new UnstartedHolder.Elections(List.of(), priorities::add).giveBack())
+        assertThat(new UnstartedHolderWatch.ElectionPodLocks(List.of(), priorities::add).handOverAll())
                 .isDone();
 
         assertThat(priorities).containsExactly(Standing.FAILING);

@@ -41,44 +41,44 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Pods without the init container {@code holdfast-wait} lack the annotation, and rely on the startup probe alone.
  */
-final class UnstartedHolder implements PodWatch {
+final class UnstartedHolderWatch implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    private static final String WHY = "no container of this pod can be created, so it lets another pod hold its locks";
-    private static final Duration READ_EVERY = Duration.ofSeconds(4);
+    private static final String CANNOT_START_MESSAGE = "no container of this pod can be created, so it lets another pod hold its locks";
+    private static final Duration POD_POLL_INTERVAL = Duration.ofSeconds(4);
 
     /**
      * The time within which the kubelet acts on the last failed liveness probe. A later SIGTERM is not the requested
      * restart, and may mean that a Job has finished.
      */
-    private static final Duration LAST_PROBE = Duration.ofSeconds(10);
+    private static final Duration RESTART_REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * How long a restarted sidecar must have run before it requests another restart. With less uptime, the kubelet
      * would apply its crash loop backoff, and the leases would expire meanwhile.
      */
-    private static final Duration BACK_OFF_ENDS = Duration.ofMinutes(10).plusSeconds(30);
+    private static final Duration MIN_UPTIME_BETWEEN_RESTARTS = Duration.ofMinutes(10).plusSeconds(30);
 
     private final Environment environment;
     private final OwnPod pod;
     private final PodLocks locks;
-    private final Path note;
+    private final Path restartMarkerFile;
     private final Tick startedAt;
-    private final boolean startedBlocked;
+    private final boolean wasStartBlockedAtLaunch;
 
     /**
      * The sidecar's restart count at the time when the previous process requested a restart. Empty if it requested
      * none, or once this process has decided whether to hand over.
      */
-    private OptionalInt askedAt;
+    private OptionalInt restartCountAtRequest;
 
-    private volatile boolean holdsBackStart;
-    private volatile boolean wantsRestart;
-    private volatile boolean hasAsked;
-    private boolean isCreated;
+    private volatile boolean isFailingStartupProbe;
+    private volatile boolean isFailingLivenessProbe;
+    private volatile boolean hasRequestedRestart;
+    private boolean wasContainerCreated;
     private @Nullable Tick failingSince;
-    private Environment.Timer nextRead = () -> {};
+    private Environment.Timer podReadTimer = () -> {};
 
     /** The operations on all Leader locks of this pod. No method blocks. */
     interface PodLocks {
@@ -88,12 +88,12 @@ final class UnstartedHolder implements PodWatch {
         boolean areAllHeld();
 
         /** Whether a pod whose priority is above failing is waiting for any of the locks. */
-        CompletableFuture<Boolean> isBetterWaiting();
+        CompletableFuture<Boolean> isBetterCandidateWaiting();
 
         /**
          * Hands over all locks, and lowers this pod's priority from now on. Completes when the hand-overs have begun.
          */
-        CompletableFuture<?> giveBack();
+        CompletableFuture<?> handOverAll();
     }
 
     /**
@@ -101,31 +101,31 @@ final class UnstartedHolder implements PodWatch {
      *
      * @param onPriority sets the pod's priority for all of the locks
      */
-    record Elections(List<Election> all, Consumer<Standing> onPriority) implements PodLocks {
+    record ElectionPodLocks(List<Election> elections, Consumer<Standing> onPriority) implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {
-            return all.stream().anyMatch(election -> election.leadership() instanceof Leadership.Leading);
+            return elections.stream().anyMatch(election -> election.leadership() instanceof Leadership.Leading);
         }
 
         @Override
         public boolean areAllHeld() {
-            return all.stream()
+            return elections.stream()
                     .allMatch(election ->
                             election.leadership() instanceof Leadership.Leading leading && !leading.handingOver());
         }
 
         @Override
-        public CompletableFuture<Boolean> isBetterWaiting() {
-            return all.stream()
+        public CompletableFuture<Boolean> isBetterCandidateWaiting() {
+            return elections.stream()
                     .map(election -> election.isBetterWaiting(Standing.FAILING))
                     .reduce(CompletableFuture.completedFuture(false), (a, b) -> a.thenCombine(b, Boolean::logicalOr));
         }
 
         @Override
-        public CompletableFuture<?> giveBack() {
+        public CompletableFuture<?> handOverAll() {
             onPriority.accept(Standing.FAILING);
-            return CompletableFuture.allOf(all.stream()
+            return CompletableFuture.allOf(elections.stream()
                     .map(election -> election.handOver(Optional.empty()))
                     .toArray(CompletableFuture[]::new));
         }
@@ -134,64 +134,64 @@ final class UnstartedHolder implements PodWatch {
     /**
      * Reads the previous process's marker file, if any, and starts observing the pod.
      *
-     * @param note the path of the marker file, which survives a sidecar restart
-     * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
+     * @param restartMarkerFile the path of the marker file, which survives a sidecar restart
+     * @param wasStartBlockedAtLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
      */
-    UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path note, boolean startedBlocked) {
-        this.startedBlocked = startedBlocked;
+    UnstartedHolderWatch(Environment environment, OwnPod pod, PodLocks locks, Path restartMarkerFile, boolean wasStartBlockedAtLaunch) {
+        this.wasStartBlockedAtLaunch = wasStartBlockedAtLaunch;
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;
-        this.note = note;
+        this.restartMarkerFile = restartMarkerFile;
         this.startedAt = environment.now();
-        this.askedAt = readNote(note);
-        this.holdsBackStart = askedAt.isPresent();
-        pod.observe(view -> environment.after(0, () -> onPod(view)));
+        this.restartCountAtRequest = readRestartMarker(restartMarkerFile);
+        this.isFailingStartupProbe = restartCountAtRequest.isPresent();
+        pod.observe(view -> environment.after(0, () -> onPodUpdate(view)));
     }
 
-    private static OptionalInt readNote(Path note) {
+    private static OptionalInt readRestartMarker(Path restartMarkerFile) {
         try {
-            return OptionalInt.of(Integer.parseInt(Files.readString(note)));
+            return OptionalInt.of(Integer.parseInt(Files.readString(restartMarkerFile)));
         } catch (IOException | NumberFormatException _) {
             return OptionalInt.empty();
         }
     }
 
     @Override
-    public boolean hasAskedForRestart() {
-        return hasAsked;
+    public boolean hasRequestedRestart() {
+        return hasRequestedRestart;
     }
 
     @Override
-    public Optional<String> whyRestart() {
-        return wantsRestart ? Optional.of(WHY) : Optional.empty();
+    public Optional<String> livenessFailureReason() {
+        return isFailingLivenessProbe ? Optional.of(CANNOT_START_MESSAGE) : Optional.empty();
     }
 
     @Override
-    public Optional<String> whyNotStart() {
-        return holdsBackStart ? Optional.of(WHY) : Optional.empty();
+    public Optional<String> startupBlockReason() {
+        return isFailingStartupProbe ? Optional.of(CANNOT_START_MESSAGE) : Optional.empty();
     }
 
-    private synchronized void onPod(PodView view) {
-        nextRead.cancel();
-        isCreated |= view.hasCreatedContainer();
-        if (askedAt.isPresent() && (isCreated || view.sidecarRestartCount() > askedAt.getAsInt())) {
-            decide(view.creationGate());
-        } else if (isCreated) {
+    private synchronized void onPodUpdate(PodView view) {
+        podReadTimer.cancel();
+        wasContainerCreated |= view.hasCreatedContainer();
+        if (restartCountAtRequest.isPresent() && (wasContainerCreated || view.sidecarRestartCount() > restartCountAtRequest.getAsInt())) {
+            finishRestartRequest(view.creationGate());
+        } else if (wasContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
-            if (wantsRestart) {
-                wantsRestart = false;
-                environment.after(LAST_PROBE.toNanos(), () -> hasAsked = false);
+            if (isFailingLivenessProbe) {
+                isFailingLivenessProbe = false;
+                environment.after(RESTART_REQUEST_TIMEOUT.toNanos(), () -> hasRequestedRestart = false);
             }
-        } else if (askedAt.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
-            watch(view);
+        } else if (restartCountAtRequest.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
+            requestRestartIfStuck(view);
         }
         if (view.creationGate() == ContainerCreationGate.BLOCKED
-                && (isCreated || (!wantsRestart && !holdsBackStart && locks.areAllHeld()))) {
+                && (wasContainerCreated || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
             pod.setStartAllowed(true);
         }
-        if (!isCreated && (askedAt.isPresent() || locks.isAnyHeld())) {
-            nextRead = environment.after(READ_EVERY.toNanos(), pod::read);
+        if (!wasContainerCreated && (restartCountAtRequest.isPresent() || locks.isAnyHeld())) {
+            podReadTimer = environment.after(POD_POLL_INTERVAL.toNanos(), pod::read);
         }
     }
 
@@ -200,45 +200,45 @@ final class UnstartedHolder implements PodWatch {
      * lets the pod start. It hands over only if the marker file could be deleted, because with that old restart count a
      * later process would trust a stale pod status.
      */
-    private void decide(ContainerCreationGate containerCreationGate) {
-        askedAt = OptionalInt.empty();
-        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE || (containerCreationGate == ContainerCreationGate.BLOCKED && startedBlocked);
-        if (!note.toFile().delete() || isCreated || !isStopped) {
-            holdsBackStart = false;
+    private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
+        restartCountAtRequest = OptionalInt.empty();
+        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE || (containerCreationGate == ContainerCreationGate.BLOCKED && wasStartBlockedAtLaunch);
+        if (!restartMarkerFile.toFile().delete() || wasContainerCreated || !isStopped) {
+            isFailingStartupProbe = false;
         } else {
-            log.warn("{}; handing over", WHY);
-            locks.giveBack().thenRun(() -> holdsBackStart = false);
+            log.warn("{}; handing over", CANNOT_START_MESSAGE);
+            locks.handOverAll().thenRun(() -> isFailingStartupProbe = false);
         }
     }
 
-    private void watch(PodView view) {
+    private void requestRestartIfStuck(PodView view) {
         Tick now = environment.now();
         if (view.containers() != ContainersPhase.FAILING || !locks.isAnyHeld()) {
             failingSince = null;
             return;
         }
         failingSince = failingSince == null ? now : failingSince;
-        boolean restartsAtOnce = view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > BACK_OFF_ENDS.toNanos();
-        if (!wantsRestart && restartsAtOnce && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
-            locks.isBetterWaiting().thenAccept(isWaiting -> {
+        boolean restartsAtOnce = view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > MIN_UPTIME_BETWEEN_RESTARTS.toNanos();
+        if (!isFailingLivenessProbe && restartsAtOnce && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
+            locks.isBetterCandidateWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
-                    environment.after(0, () -> askForRestart(view));
+                    environment.after(0, () -> requestRestart(view));
                 }
             });
         }
     }
 
-    private synchronized void askForRestart(PodView view) {
+    private synchronized void requestRestart(PodView view) {
         try {
-            Files.writeString(note, Integer.toString(view.sidecarRestartCount()));
-            if (!isCreated && view.creationGate() != ContainerCreationGate.FOLLOWS_PROBE) {
+            Files.writeString(restartMarkerFile, Integer.toString(view.sidecarRestartCount()));
+            if (!wasContainerCreated && view.creationGate() != ContainerCreationGate.FOLLOWS_PROBE) {
                 pod.setStartAllowed(false);
             }
-            hasAsked |= !isCreated;
-            wantsRestart = !isCreated;
-            log.warn("{}; failing the liveness probe, so that the kubelet restarts this sidecar", WHY);
+            hasRequestedRestart |= !wasContainerCreated;
+            isFailingLivenessProbe = !wasContainerCreated;
+            log.warn("{}; failing the liveness probe, so that the kubelet restarts this sidecar", CANNOT_START_MESSAGE);
         } catch (IOException e) {
-            log.atWarn().addKeyValue("reason", e.toString()).log("cannot write {}, so this pod keeps its locks", note);
+            log.atWarn().addKeyValue("reason", e.toString()).log("cannot write {}, so this pod keeps its locks", restartMarkerFile);
         }
     }
 }

@@ -1,0 +1,194 @@
+package dev.holdfast.sidecar.pod;
+
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.sidecar.kubernetes.ContainersPhase;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.kubernetes.PodView;
+import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Derives this pod's priority from the state of its containers, and decides when the pod offers its locks to a
+ * candidate with a higher priority. A request from the application proves that it is running, so neither decision
+ * depends on the API server. The pod's status supplies the remaining information. Thread-safe, and never blocks.
+ */
+final class PodPriorityWatch implements PodWatch {
+
+    private static final Logger log = LoggerFactory.getLogger("application");
+
+    /** How often a holder checks for a better candidate, and for whether its application is still sending requests. */
+    private static final Duration HOLDER_CHECK_INTERVAL = Duration.ofSeconds(1);
+
+    /**
+     * After this many checks without a request from the application, the pod's status is read to detect a crash. By
+     * then, the last validity granted under a default lease is ending.
+     */
+    private static final int CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ = 8;
+
+    private static final Duration INITIAL_POD_READ_DELAY = Duration.ofSeconds(2);
+    private static final Duration MAX_POD_READ_DELAY_WHILE_HOLDING = Duration.ofSeconds(4);
+    private static final Duration MAX_POD_READ_DELAY = Duration.ofSeconds(30);
+
+    private final Environment environment;
+    private final OwnPod pod;
+    private final Consumer<Standing> onPriorityChanged;
+    private final Runnable yieldLocks;
+
+    /**
+     * Whether the application is known to work. Further requests then change nothing, so {@link #onApplicationActivity} skips
+     * the monitor.
+     */
+    private volatile boolean isKnownToWork;
+
+    private volatile boolean hasRequestSinceLastCheck;
+
+    private Standing priority = Standing.STARTING;
+    private ContainersPhase containerState = ContainersPhase.WAITING;
+    private boolean isPodTerminating;
+
+    /**
+     * True from a container failure until the application has run for {@link ContainersPhase#MIN_UPTIME}. During that time, a
+     * single request does not prove that it works.
+     */
+    private boolean hasRecentlyFailed;
+
+    private @Nullable Tick firstRequestAt;
+    private int heldLockCount;
+    private int checksWhileHolding;
+    private int checksWithoutRequest = CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ;
+    private Duration podReadDelay = INITIAL_POD_READ_DELAY;
+    private Environment.Timer podReadTimer = () -> {};
+    private Environment.Timer holderCheckTimer = () -> {};
+
+    /**
+     * Sets the initial priority, and starts observing the pod.
+     *
+     * @param yieldLocks hands over each lock for which a candidate with a higher priority is waiting
+     */
+    PodPriorityWatch(Environment environment, OwnPod pod, Consumer<Standing> onPriorityChanged, Runnable yieldLocks) {
+        this.environment = environment;
+        this.pod = pod;
+        this.onPriorityChanged = onPriorityChanged;
+        this.yieldLocks = yieldLocks;
+        onPriorityChanged.accept(priority);
+        pod.observe(this::onPodUpdate);
+    }
+
+    @Override
+    public void onApplicationActivity() {
+        hasRequestSinceLastCheck = true;
+        if (!isKnownToWork) {
+            onRequestBeforeKnownToWork();
+        }
+    }
+
+    private synchronized void onRequestBeforeKnownToWork() {
+        Tick now = environment.now();
+        if (firstRequestAt == null) {
+            firstRequestAt = now;
+        }
+        hasRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME.toNanos();
+        if (containerState == ContainersPhase.FAILING) {
+            containerState = ContainersPhase.NEW;
+            podReadDelay = INITIAL_POD_READ_DELAY;
+            schedulePodRead();
+        }
+        isKnownToWork = !hasRecentlyFailed;
+        updatePriority();
+    }
+
+    /** Records that this pod has acquired a lock ({@code true}) or lost one ({@code false}). */
+    synchronized void onLockHeldChanged(boolean isHeld) {
+        heldLockCount += isHeld ? 1 : -1;
+        if (isHeld && heldLockCount == 1) {
+            checksWhileHolding = 0;
+            holderCheckTimer = environment.after(HOLDER_CHECK_INTERVAL.toNanos(), this::runHolderCheck);
+        } else if (heldLockCount == 0) {
+            holderCheckTimer.cancel();
+        }
+    }
+
+    private synchronized void onPodUpdate(PodView view) {
+        isPodTerminating = !(view.terminationState() instanceof TerminationState.NotTerminating);
+        if (containerState == ContainersPhase.STEADY) {
+            podReadDelay = INITIAL_POD_READ_DELAY;
+        }
+        containerState = view.containers();
+        if (containerState == ContainersPhase.FAILING) {
+            hasRecentlyFailed = true;
+            isKnownToWork = false;
+            firstRequestAt = null;
+        } else if (containerState == ContainersPhase.STEADY) {
+            hasRecentlyFailed = false;
+            isKnownToWork = true;
+        }
+        updatePriority();
+        schedulePodRead();
+        yieldLocksIfNotWorking();
+    }
+
+    private void updatePriority() {
+        Standing updated = isPodTerminating
+                ? Standing.LEAVING
+                : containerState == ContainersPhase.FAILING ? Standing.FAILING : isKnownToWork ? Standing.WORKS : Standing.STARTING;
+        if (updated != priority) {
+            priority = updated;
+            log.atInfo()
+                    .addKeyValue("standing", updated.name().toLowerCase(Locale.ROOT))
+                    .log("this pod's priority among the candidates has changed");
+            onPriorityChanged.accept(updated);
+        }
+    }
+
+    /** Schedules the next read of the pod, with exponential backoff, unless its containers are running steadily. */
+    private void schedulePodRead() {
+        podReadTimer.cancel();
+        if (containerState != ContainersPhase.STEADY) {
+            podReadTimer = environment.after(minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING : MAX_POD_READ_DELAY), this::readPodAndBackOff);
+        }
+    }
+
+    private synchronized void readPodAndBackOff() {
+        podReadDelay = Duration.ofNanos(minNanos(podReadDelay.multipliedBy(2), MAX_POD_READ_DELAY));
+        environment.after(0, pod::read);
+    }
+
+    private static long minNanos(Duration one, Duration other) {
+        return Math.min(one.toNanos(), other.toNanos());
+    }
+
+    private synchronized void runHolderCheck() {
+        if (heldLockCount == 0) {
+            return;
+        }
+        holderCheckTimer.cancel();
+        holderCheckTimer = environment.after(HOLDER_CHECK_INTERVAL.toNanos(), this::runHolderCheck);
+        checksWhileHolding++;
+        checksWithoutRequest = hasRequestSinceLastCheck ? 0 : checksWithoutRequest + 1;
+        hasRequestSinceLastCheck = false;
+        if (checksWithoutRequest == CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ) {
+            environment.after(0, pod::read); // The application may have crashed.
+        }
+        yieldLocksIfNotWorking();
+    }
+
+    /**
+     * Offers the held locks to better candidates if this pod is failing, or is still starting after a grace period. The
+     * grace period keeps a new workload from moving its lock just because another pod starts slightly sooner. A
+     * terminating pod keeps its locks, because its application may need them to finish.
+     */
+    private void yieldLocksIfNotWorking() {
+        boolean isGracePeriodOver =
+                containerState != ContainersPhase.NEW && HOLDER_CHECK_INTERVAL.multipliedBy(checksWhileHolding).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
+        if (heldLockCount > 0 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
+            yieldLocks.run();
+        }
+    }
+}
