@@ -185,7 +185,7 @@ final class Call {
 
     /** The decoded query parameters. An invalid percent-encoding causes a {@link BadRequestException}. */
     MultiMap query() {
-        return BadRequestException.ifRefused(request::params);
+        return BadRequestException.wrapValidation(request::params);
     }
 
     /** Returns the decoded value of the named path parameter. */

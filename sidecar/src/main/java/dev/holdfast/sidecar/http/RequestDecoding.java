@@ -76,7 +76,7 @@ final class RequestDecoding {
         try {
             return text.isEmpty() || text.equals("null")
                     ? new JsonObject()
-                    : BadRequestException.ifRefused(body::toJsonObject);
+                    : BadRequestException.wrapValidation(body::toJsonObject);
         } catch (DecodeException | ClassCastException e) {
             // Quote the body in the error. A shell may have stripped its quotes, and the user has no other way to see
             // that.

@@ -263,7 +263,7 @@ public final class KeyLease implements Grant {
         }
         // The limit may have been lowered since the last request.
         Duration allowed = Collections.min(List.of(newLeaseDuration.orElse(leaseDuration), maxDuration));
-        CompletableFuture<Renewal> renewal = BadRequestException.ifRefused(() -> lease.renew(allowed));
+        CompletableFuture<Renewal> renewal = BadRequestException.wrapValidation(() -> lease.renew(allowed));
         leaseDuration = newLeaseDuration.orElse(leaseDuration);
         renewedAt = environment.now();
         save();

@@ -139,7 +139,7 @@ public final class Mutex {
         boolean spansLeases =
                 caller.kind() == Caller.Kind.OWNER && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
         Lock keyLock = engineLockFor(key, spansLeases ? maxLeaseDuration : options.leaseDuration());
-        BadRequestException.ifRefused(() -> redlock.check(keyLock));
+        BadRequestException.wrapValidation(() -> redlock.check(keyLock));
         if (keyLeaseRegistry.isStopping()) {
             return CompletableFuture.completedFuture(new Outcome.Stopping());
         }
@@ -181,7 +181,7 @@ public final class Mutex {
         SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
         for (Key key : KeyGroup.inAcquisitionOrder(keys)) {
             Lock keyLock = engineLockFor(key, options.leaseDuration());
-            BadRequestException.ifRefused(() -> redlock.check(keyLock));
+            BadRequestException.wrapValidation(() -> redlock.check(keyLock));
             if (keyLock.holders() > 1) {
                 throw new BadRequestException("lock \"" + lockName() + "\" has " + keyLock.holders()
                         + " holders for each key; several keys at once need a lock with holders: 1");
@@ -274,7 +274,7 @@ public final class Mutex {
     private Lock engineLockFor(Key key, Duration leaseDuration) {
         Lock settings = lock;
         String name = settings.name() + '/' + key.encoded(); // The engine checks the name's length.
-        return BadRequestException.ifRefused(
+        return BadRequestException.wrapValidation(
                 () -> new Lock(name, leaseDuration, settings.lockDelay(), settings.maxHold(), settings.holders(), false));
     }
 

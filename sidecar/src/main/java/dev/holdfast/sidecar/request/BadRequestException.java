@@ -22,7 +22,7 @@ public final class BadRequestException extends IllegalArgumentException {
      * Runs engine or library code that validates a request value, and converts its {@link IllegalArgumentException} to
      * this exception. Wrap only the validating call, or a bug in other code would be reported as the client's error.
      */
-    public static <T> T ifRefused(Supplier<T> check) {
+    public static <T> T wrapValidation(Supplier<T> check) {
         try {
             return check.get();
         } catch (IllegalArgumentException e) {
