@@ -53,7 +53,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Resumes the leases that the previous sidecar process saved. It does not wait for Redis. */
-    SavedState.Resumed resume(SidecarMetrics metrics) {
+    SavedState.ResumedLeases resume(SidecarMetrics metrics) {
         List<String> resumedLeaderLocks = new ArrayList<>();
         long keys = 0;
         long shards = 0;
@@ -67,7 +67,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 case ServedShards _ -> shards += resumed;
             }
         }
-        return new SavedState.Resumed(resumedLeaderLocks, keys, shards);
+        return new SavedState.ResumedLeases(resumedLeaderLocks, keys, shards);
     }
 
     void start() {

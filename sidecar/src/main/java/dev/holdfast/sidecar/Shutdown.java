@@ -79,7 +79,7 @@ record Shutdown(
         } else {
             handOverAll(sigtermAt);
             if (podTermination.isPodTerminating()) {
-                savedState.delete();
+                savedState.deleteSharedMemoryFiles();
             }
         }
     }
@@ -97,7 +97,7 @@ record Shutdown(
         CompletableFuture<Boolean> response = podTermination.isOnlySidecarReplaced(hasRequestedRestart);
         return awaitApiServerResult(response.copy(), sigtermAt)
                 || (pod.failedRequestCount() == failures
-                        && savedState.isSaved()
+                        && savedState.isSavingLeases()
                         && response.completeOnTimeout(false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                                 .join());
     }
@@ -121,7 +121,7 @@ record Shutdown(
                 locks.elections().filter(election -> !isLeading(election)).toList();
         following.forEach(Election::stop);
         following.forEach(election -> election.await(QUEUE_LEAVE_TIMEOUT));
-        savedState.renew();
+        savedState.renewAllLeases();
         log.info("only the sidecar is replaced; the next process resumes the leases");
     }
 

@@ -32,7 +32,7 @@ import dev.holdfast.sidecar.pod.PodWatch;
 import dev.holdfast.sidecar.pod.ReadinessWatch;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.state.SavedState;
-import dev.holdfast.sidecar.state.SeenWorkers;
+import dev.holdfast.sidecar.state.WorkerHistoryStore;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -141,7 +141,7 @@ public final class SidecarMain {
         this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
         this.podWatch = startPolicy.startPodWatch(
-                environment, pod, locks.leaderElections(), locks::setPodPriority, podConditions.flatMap(_ -> savedState.unstartedNote()));
+                environment, pod, locks.leaderElections(), locks::setPodPriority, podConditions.flatMap(_ -> savedState.restartMarkerFile()));
         this.configWatch = new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
     }
 
@@ -283,7 +283,7 @@ public final class SidecarMain {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.createObserver(set.name(), set.nodes().size());
             Redlock opened = ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
-            savedState.keep(opened, set.uid());
+            savedState.enableSaving(opened, set.uid());
             apiListening.thenRun(opened::start);
             metrics.add(set.name(), opened);
             return opened;
@@ -343,7 +343,7 @@ public final class SidecarMain {
     }
 
     private ApiServer.WorkerSettings workerSettings() {
-        SeenWorkers seen = savedState.readSeenWorkers();
+        WorkerHistoryStore seen = savedState.loadWorkerHistory();
         WorkerReportLogger workerReportLogger = new WorkerReportLogger();
         return new ApiServer.WorkerSettings(
                 startPolicy.leaderLockKind(), seen.histories(), cpuWatch::isStarved, locks::unhealthyReason, (lock, report) -> {

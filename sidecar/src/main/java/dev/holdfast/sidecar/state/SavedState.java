@@ -22,9 +22,9 @@ public final class SavedState {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
-    private final Optional<Path> volume;
-    private final Optional<SharedMemory> shared;
-    private final Optional<SavedLeases> saved;
+    private final Optional<Path> volumeDirectory;
+    private final Optional<SharedMemoryFiles> sharedMemoryFiles;
+    private final Optional<SavedLeases> savedLeases;
     private final List<Redlock> engines = new CopyOnWriteArrayList<>();
 
     /**
@@ -32,45 +32,45 @@ public final class SavedState {
      *
      * @param leaderLocks the names of the resumed Leader locks
      */
-    public record Resumed(List<String> leaderLocks, long keys, long shards) {}
+    public record ResumedLeases(List<String> leaderLocks, long keyCount, long shardCount) {}
 
     /** Opens the lease file. If no directory is configured or it is unusable, this logs why, and nothing is saved. */
     public SavedState(SidecarConfig config, Clock wallClock) {
-        this.volume = config.stateDirectory();
+        this.volumeDirectory = config.stateDirectory();
         // Prefer the volume: older images support only that, and must find the leases there after an in-place rollback.
-        this.shared = config.sharedMemoryDirectory()
-                .filter(_ -> volume.isEmpty())
-                .map(directory -> new SharedMemory(directory, config.podUid()));
-        if (volume.isEmpty() && shared.isEmpty()) {
+        this.sharedMemoryFiles = config.sharedMemoryDirectory()
+                .filter(_ -> volumeDirectory.isEmpty())
+                .map(directory -> new SharedMemoryFiles(directory, config.podUid()));
+        if (volumeDirectory.isEmpty() && sharedMemoryFiles.isEmpty()) {
             log.info("leases are not saved, because neither HOLDFAST_SHARED_MEMORY nor HOLDFAST_STATE is set");
         }
-        shared.ifPresent(memory -> memory.deleteAbandonedFiles(wallClock.instant()));
-        this.saved = volume.flatMap(directory -> SavedLeases.open(directory, log::warn))
-                .or(() -> shared.flatMap(memory ->
-                        SavedLeases.openShared(memory.leases(), SharedMemory.sizeFor(config.locks()), log::warn)));
+        sharedMemoryFiles.ifPresent(memory -> memory.deleteAbandonedFiles(wallClock.instant()));
+        this.savedLeases = volumeDirectory.flatMap(directory -> SavedLeases.open(directory, log::warn))
+                .or(() -> sharedMemoryFiles.flatMap(memory ->
+                        SavedLeases.openShared(memory.leaseFile(), SharedMemoryFiles.leaseFileBytesFor(config.locks()), log::warn)));
     }
 
     /**
      * The marker file in which a {@code WhenHeld} pod records that it has requested a restart of its sidecar; empty if
      * leases are not saved.
      */
-    public Optional<Path> unstartedNote() {
-        return file("unstarted", SharedMemory::unstartedNote);
+    public Optional<Path> restartMarkerFile() {
+        return resolveStateFile("unstarted", SharedMemoryFiles::restartMarkerFile);
     }
 
     /** Loads the worker history of all locks. Call it only once, because the returned object also writes the file. */
-    public SeenWorkers readSeenWorkers() {
-        return new SeenWorkers(file("workers", SharedMemory::seenWorkers));
+    public WorkerHistoryStore loadWorkerHistory() {
+        return new WorkerHistoryStore(resolveStateFile("workers", SharedMemoryFiles::workerHistoryFile));
     }
 
-    private Optional<Path> file(String inVolume, Function<SharedMemory, Path> inSharedMemory) {
-        return volume.map(directory -> directory.resolve(inVolume))
-                .or(() -> shared.map(inSharedMemory))
-                .filter(_ -> saved.isPresent());
+    private Optional<Path> resolveStateFile(String inVolume, Function<SharedMemoryFiles, Path> inSharedMemory) {
+        return volumeDirectory.map(directory -> directory.resolve(inVolume))
+                .or(() -> sharedMemoryFiles.map(inSharedMemory))
+                .filter(_ -> savedLeases.isPresent());
     }
 
-    public boolean isSaved() {
-        return saved.isPresent();
+    public boolean isSavingLeases() {
+        return savedLeases.isPresent();
     }
 
     /**
@@ -78,17 +78,17 @@ public final class SavedState {
      * leases.
      */
     public boolean prepareRestart() {
-        return saved.map(SavedLeases::repair).orElse(false);
+        return savedLeases.map(SavedLeases::repair).orElse(false);
     }
 
     /** Deletes this pod's files in shared memory. Call it only if no further sidecar will run in this pod. */
-    public void delete() {
-        shared.ifPresent(SharedMemory::deleteOwnFiles);
+    public void deleteSharedMemoryFiles() {
+        sharedMemoryFiles.ifPresent(SharedMemoryFiles::deleteOwnFiles);
     }
 
     /** Makes a node set's engine save its leases. Call it before the engine starts. */
-    public void keep(Redlock engine, String uid) {
-        saved.ifPresent(leases -> engines.add(engine.keepIn(leases, uid)));
+    public void enableSaving(Redlock engine, String nodeSetUid) {
+        savedLeases.ifPresent(leases -> engines.add(engine.keepIn(leases, nodeSetUid)));
     }
 
     /**
@@ -97,24 +97,24 @@ public final class SavedState {
      *
      * @param resumeLocks resumes the leases of all locks; called only if any were saved
      */
-    public void resume(Supplier<Resumed> resumeLocks) {
+    public void resume(Supplier<ResumedLeases> resumeLocks) {
         int found = 0;
         for (Redlock engine : engines) {
             found += engine.saved().size();
         }
         if (found > 0) {
-            log(resumeLocks.get(), found);
+            logResumed(resumeLocks.get(), found);
         }
         engines.forEach(Redlock::dropSaved);
     }
 
-    private static void log(Resumed resumed, int found) {
-        long count = resumed.leaderLocks().size() + resumed.keys() + resumed.shards();
+    private static void logResumed(ResumedLeases resumedLeases, int found) {
+        long count = resumedLeases.leaderLocks().size() + resumedLeases.keyCount() + resumedLeases.shardCount();
         if (count > 0) {
             log.atInfo()
-                    .addKeyValue("locks", String.join(",", resumed.leaderLocks()))
-                    .addKeyValue("keys", resumed.keys())
-                    .addKeyValue("shards", resumed.shards())
+                    .addKeyValue("locks", String.join(",", resumedLeases.leaderLocks()))
+                    .addKeyValue("keys", resumedLeases.keyCount())
+                    .addKeyValue("shards", resumedLeases.shardCount())
                     .log("leases resumed");
         }
         long lapsed = found - count;
@@ -127,7 +127,7 @@ public final class SavedState {
      * Renews each lease a final time, so that the next process has a full lease duration to start. Blocks for at most
      * half a second.
      */
-    public void renew() {
+    public void renewAllLeases() {
         engines.stream().map(Redlock::renewAll).toList().forEach(CompletableFuture::join);
     }
 }

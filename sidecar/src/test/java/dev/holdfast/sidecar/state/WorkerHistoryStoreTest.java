@@ -12,22 +12,22 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SeenWorkersTest {
+class WorkerHistoryStoreTest {
 
     private final Path file;
 
-    SeenWorkersTest(@TempDir Path directory) {
+    WorkerHistoryStoreTest(@TempDir Path directory) {
         file = directory.resolve("workers");
     }
 
-    private SeenWorkers start() {
-        return new SeenWorkers(Optional.of(file));
+    private WorkerHistoryStore start() {
+        return new WorkerHistoryStore(Optional.of(file));
     }
 
     @Test
     void nextSidecarKnowsEachLock() throws IOException {
         Files.writeString(file, "payments\n");
-        SeenWorkers seen = start();
+        WorkerHistoryStore seen = start();
 
         seen.put("payments", History.LASTING);
         seen.put("reports", History.ONCE);

@@ -23,18 +23,18 @@ import org.slf4j.LoggerFactory;
  * per line. A standby has no saved lease, so without this file its restarted sidecar would acquire the lock although
  * the workers have exited. Thread-safe.
  */
-public final class SeenWorkers {
+public final class WorkerHistoryStore {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
     /** Limits how much of the file is read, because the application can write to the same directory. */
-    private static final int LARGEST = 64 << 10;
+    private static final int MAX_FILE_BYTES = 64 << 10;
 
     /**
      * Marks a lock whose workers all ran with {@code --once}. The lock gets a second line with this suffix, which
      * version 0.0.5 harmlessly reads as the name of another lock.
      */
-    private static final String ONCE = " once";
+    private static final String ONCE_SUFFIX = " once";
 
     private final Optional<Path> file;
     private final Map<String, History> histories = new ConcurrentSkipListMap<>();
@@ -42,7 +42,7 @@ public final class SeenWorkers {
     /** Coalesces writes of the file, because the first polls of many locks arrive at once. */
     private final AtomicBoolean isWritePending = new AtomicBoolean();
 
-    SeenWorkers(Optional<Path> file) {
+    WorkerHistoryStore(Optional<Path> file) {
         this.file = file;
         file.filter(path -> Files.isRegularFile(path, NOFOLLOW_LINKS)).ifPresent(this::read);
     }
@@ -53,9 +53,9 @@ public final class SeenWorkers {
     }
 
     /** Sets a lock's worker history, and saves the file in the background if it has changed. Never blocks. */
-    public void put(String lock, History now) {
-        History before = now == History.NONE ? histories.remove(lock) : histories.put(lock, now);
-        if (now != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
+    public void put(String lock, History updated) {
+        History before = updated == History.NONE ? histories.remove(lock) : histories.put(lock, updated);
+        if (updated != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
             file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));
         }
     }
@@ -63,9 +63,9 @@ public final class SeenWorkers {
     private void read(Path path) {
         try (InputStream in = Files.newInputStream(path)) {
             List<String> lines =
-                    new String(in.readNBytes(LARGEST), UTF_8).lines().toList();
-            lines.stream().filter(line -> !line.endsWith(ONCE)).forEach(lock -> histories.put(lock, History.LASTING));
-            histories.replaceAll((lock, history) -> lines.contains(lock + ONCE) ? History.ONCE : history);
+                    new String(in.readNBytes(MAX_FILE_BYTES), UTF_8).lines().toList();
+            lines.stream().filter(line -> !line.endsWith(ONCE_SUFFIX)).forEach(lock -> histories.put(lock, History.LASTING));
+            histories.replaceAll((lock, history) -> lines.contains(lock + ONCE_SUFFIX) ? History.ONCE : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
         }
@@ -76,7 +76,7 @@ public final class SeenWorkers {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();
         histories.forEach(
-                (lock, history) -> text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE + '\n' : "")));
+                (lock, history) -> text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE_SUFFIX + '\n' : "")));
         try {
             Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {

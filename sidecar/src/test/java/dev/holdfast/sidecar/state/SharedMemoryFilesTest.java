@@ -33,20 +33,20 @@ import org.junit.jupiter.api.io.TempDir;
 
 @EnabledOnOs(OS.LINUX)
 @Timeout(120)
-class SharedMemoryTest {
+class SharedMemoryFilesTest {
 
     private static final Duration LEASE = Duration.ofMinutes(1);
     private static final Lock LOCK = Lock.named("l".repeat(63), LEASE);
 
-    private final SharedMemory memory;
+    private final SharedMemoryFiles memory;
     private final List<String> problems = new ArrayList<>();
 
-    SharedMemoryTest(@TempDir Path directory) {
-        memory = new SharedMemory(directory, "own");
+    SharedMemoryFilesTest(@TempDir Path directory) {
+        memory = new SharedMemoryFiles(directory, "own");
     }
 
     private static int sizeFor(LockMode mode, int shards, NodeSet nodes) {
-        return SharedMemory.sizeFor(List.of(new LockConfig(
+        return SharedMemoryFiles.leaseFileBytesFor(List.of(new LockConfig(
                 mode,
                 LOCK,
                 nodes,
@@ -91,14 +91,14 @@ class SharedMemoryTest {
     }
 
     private SavedLeases open(int size) {
-        return SavedLeases.openShared(memory.leases(), size, problems::add).orElseThrow();
+        return SavedLeases.openShared(memory.leaseFile(), size, problems::add).orElseThrow();
     }
 
     @Test
     void onlyOldFilesOfOtherSidecarsAreAbandoned() throws IOException {
         Path ofApplication = Files.createFile(memory.directory().resolve("holdfast-data"));
-        Path own = Files.createFile(memory.leases());
-        Path other = Files.createFile(new SharedMemory(memory.directory(), "other").leases());
+        Path own = Files.createFile(memory.leaseFile());
+        Path other = Files.createFile(new SharedMemoryFiles(memory.directory(), "other").leaseFile());
 
         memory.deleteAbandonedFiles(Instant.now().plus(Duration.ofMinutes(59)));
         assertThat(other).exists();

@@ -23,74 +23,74 @@ import java.util.List;
  * <p>With {@code hostIPC}, that directory belongs to the Kubernetes node: other pods use it too, and it outlives the
  * pod. So the file names contain the pod's uid, and sidecars delete abandoned files.
  */
-record SharedMemory(Path directory, String podUid) {
+record SharedMemoryFiles(Path directory, String podUid) {
 
     /** The prefix of all file names. Its leading dot protects the files from an application's {@code rm /dev/shm/*}. */
-    private static final String PREFIX = ".holdfast-";
+    private static final String FILE_NAME_PREFIX = ".holdfast-";
 
     /**
      * The space reserved for each lease. It fits the longest key of a pod with the longest name, on nine Redis nodes or
      * on three external ones.
      */
-    private static final int PER_LEASE = 2 << 10;
+    private static final int BYTES_PER_LEASE = 2 << 10;
 
     /** Extra space for leases on more than three external Redis nodes, and for the second copy that a write needs. */
-    private static final int SPARE = 62 << 10;
+    private static final int SPARE_BYTES = 62 << 10;
 
-    private static final int LARGEST = 4 << 20;
+    private static final int MAX_LEASE_FILE_BYTES = 4 << 20;
 
     /**
      * The age at which another pod's unlocked file is deleted. A sidecar that was down this long has nothing to resume.
      */
-    private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
+    private static final Duration ABANDONED_FILE_AGE = Duration.ofHours(1);
 
-    Path leases() {
-        return directory.resolve(PREFIX + podUid);
+    Path leaseFile() {
+        return directory.resolve(FILE_NAME_PREFIX + podUid);
     }
 
-    /** The path of the restart marker; see {@link SavedState#unstartedNote}. */
-    Path unstartedNote() {
-        return directory.resolve(PREFIX + podUid + ".unstarted");
+    /** The path of the restart marker; see {@link SavedState#restartMarkerFile}. */
+    Path restartMarkerFile() {
+        return directory.resolve(FILE_NAME_PREFIX + podUid + ".unstarted");
     }
 
-    /** The path of the file of {@link SeenWorkers}. */
-    Path seenWorkers() {
-        return directory.resolve(PREFIX + podUid + ".workers");
+    /** The path of the file of {@link WorkerHistoryStore}. */
+    Path workerHistoryFile() {
+        return directory.resolve(FILE_NAME_PREFIX + podUid + ".workers");
     }
 
     /**
      * The size of the lease file for these locks, in bytes. The space is taken from the application's shared memory, so
      * no more is reserved than the locks can use.
      */
-    static int sizeFor(List<LockConfig> locks) {
+    static int leaseFileBytesFor(List<LockConfig> locks) {
         int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? KeyLeaseRegistry.MAX_KEYS : 0;
         int others = locks.stream()
                 .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MOST_SHARDS : 1)
                 .sum();
-        return Math.min(SPARE + PER_LEASE * (keys + others), LARGEST);
+        return Math.min(SPARE_BYTES + BYTES_PER_LEASE * (keys + others), MAX_LEASE_FILE_BYTES);
     }
 
     /** Deletes this pod's files. Call it when the pod terminates. */
     void deleteOwnFiles() {
-        leases().toFile().delete();
-        unstartedNote().toFile().delete();
-        seenWorkers().toFile().delete();
+        leaseFile().toFile().delete();
+        restartMarkerFile().toFile().delete();
+        workerHistoryFile().toFile().delete();
     }
 
     /** Deletes the files of pods whose sidecars were killed before they could do so. */
     void deleteAbandonedFiles(Instant now) {
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, this::isOfAnotherPod)) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, this::belongsToAnotherPod)) {
             files.forEach(file -> deleteIfAbandoned(file, now));
         } catch (IOException | DirectoryIteratorException _) {
             // Ignored here. An unusable directory is reported when the lease file is opened.
         }
     }
 
-    private boolean isOfAnotherPod(Path file) {
-        return file.getFileName().toString().startsWith(PREFIX)
-                && !file.equals(leases())
-                && !file.equals(unstartedNote())
-                && !file.equals(seenWorkers())
+    private boolean belongsToAnotherPod(Path file) {
+        return file.getFileName().toString().startsWith(FILE_NAME_PREFIX)
+                && !file.equals(leaseFile())
+                && !file.equals(restartMarkerFile())
+                && !file.equals(workerHistoryFile())
                 && Files.isRegularFile(file, NOFOLLOW_LINKS);
     }
 
@@ -100,7 +100,7 @@ record SharedMemory(Path directory, String podUid) {
      */
     private static void deleteIfAbandoned(Path file, Instant now) {
         try {
-            if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED_AFTER))) {
+            if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED_FILE_AGE))) {
                 try (FileChannel channel = FileChannel.open(file, WRITE, NOFOLLOW_LINKS)) {
                     if (channel.tryLock() != null) {
                         Files.delete(file);
