@@ -45,7 +45,7 @@ final class Priority {
 
     private Optional<IdleUntil> idleUntil = Optional.empty();
     private Standing podPriority = Standing.WORKS;
-    private WorkerReport workerReport = WorkerReport.FIRST;
+    private WorkerReport workerReport = WorkerReport.INITIAL;
     private boolean isCpuStarved;
     private boolean isUnreachable;
     private boolean wasNeverReady;
@@ -168,7 +168,7 @@ final class Priority {
         if (podPriority == Standing.LEAVING || podPriority == Standing.FAILING) {
             return podPriority;
         }
-        if (appliesApplicationRules && workerReport.haveGone()) {
+        if (appliesApplicationRules && workerReport.areAllWorkersGone()) {
             return Standing.FAILING;
         }
         if (podPriority == Standing.STARTING) {

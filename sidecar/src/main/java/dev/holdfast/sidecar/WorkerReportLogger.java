@@ -17,7 +17,7 @@ final class WorkerReportLogger {
     private final Map<String, WorkerReport> lastReportByLock = new HashMap<>();
 
     void onReport(String lock, WorkerReport report) {
-        WorkerReport before = lastReportByLock.getOrDefault(lock, WorkerReport.FIRST);
+        WorkerReport before = lastReportByLock.getOrDefault(lock, WorkerReport.INITIAL);
         lastReportByLock.put(lock, report);
         if (report.isCrashLooping() && !before.isCrashLooping()) {
             log.atWarn()
@@ -30,11 +30,11 @@ final class WorkerReportLogger {
                     .addKeyValue("lock", lock)
                     .log("the program of holdfast-run has failed at its last start, so other pods go first");
         }
-        if (report.haveGone() != before.haveGone()) {
+        if (report.areAllWorkersGone() != before.areAllWorkersGone()) {
             String recoveryMessage = report.status() == WorkerReport.Status.UNUSED
                     ? "holdfast-run is done, and the application polls without a worker's id"
                     : "a worker polls again";
-            log.atInfo().addKeyValue("lock", lock).log(report.haveGone() ? "all workers have ended or are silent" : recoveryMessage);
+            log.atInfo().addKeyValue("lock", lock).log(report.areAllWorkersGone() ? "all workers have ended or are silent" : recoveryMessage);
         }
     }
 }

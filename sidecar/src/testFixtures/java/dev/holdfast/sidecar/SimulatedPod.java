@@ -15,7 +15,7 @@ import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The real election, {@link Priority} and {@link Workers} of one pod in virtual time, with a model of its application. */
+/** The real election, {@link Priority} and {@link WorkerCoordinator} of one pod in virtual time, with a model of its application. */
 final class SimulatedPod implements WorkerHost {
 
     private static final long POLL_PERIOD = Duration.ofSeconds(1).toNanos();
@@ -50,7 +50,7 @@ final class SimulatedPod implements WorkerHost {
     Application application = Application.NEVER_ASKS;
 
     private final VirtualNodes nodes;
-    private final Workers workers;
+    private final WorkerCoordinator workerCoordinator;
     private long validUntil;
     private long updateAt = Long.MAX_VALUE;
     private Set<Long> tokens = Set.of();
@@ -63,11 +63,11 @@ final class SimulatedPod implements WorkerHost {
         this.election = new VirtualElection(engine, lock, process, ElectionFault.NONE).election;
         StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
         this.priority = new Priority(election, start, process, () -> {});
-        this.workers = new Workers(start.leaderLockKind(), this, WorkerReport.History.NONE);
+        this.workerCoordinator = new WorkerCoordinator(start.leaderLockKind(), this, WorkerReport.History.NONE);
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
         priority.setPodPriority(Standing.STARTING);
         process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPodPriority(Standing.WORKS));
-        election.observe(_ -> updateWithin(0));
+        election.observe(_ -> scheduleUpdateWithin(0));
         election.start();
     }
 
@@ -96,7 +96,7 @@ final class SimulatedPod implements WorkerHost {
         if (application == Application.WORKER) {
             poll();
         } else {
-            workers.onClaim().run();
+            workerCoordinator.beginAnonymousRequest().run();
             election.term()
                     .ifPresent(term -> validUntil = now() + term.promise().toNanos());
         }
@@ -106,14 +106,14 @@ final class SimulatedPod implements WorkerHost {
     }
 
     private void poll() {
-        var response = workers.poll(new Workers.Poll("worker", tokens, tokens.isEmpty(), false));
+        var response = workerCoordinator.poll(new WorkerCoordinator.PollRequest("worker", tokens, tokens.isEmpty(), false));
         tokens = Set.of();
         validUntil = 0;
-        response.validity().forEach((term, validFor) -> {
+        response.validityByTerm().forEach((term, validFor) -> {
             if (!term.isHandingOver()) {
                 tokens = Set.of(term.fencingToken());
                 validUntil = now() + validFor.toNanos();
-            } else if (workers.resign("worker", Optional.of(term))) {
+            } else if (workerCoordinator.resign("worker", Optional.of(term))) {
                 var _ = election.resign(term.fencingToken(), Optional.empty());
             }
         });
@@ -140,13 +140,13 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public void updateWithin(long nanos) {
+    public void scheduleUpdateWithin(long nanos) {
         if (now() + nanos < updateAt) {
             updateAt = now() + nanos;
             process.after(nanos, () -> {
                 if (now() >= updateAt) {
                     updateAt = Long.MAX_VALUE;
-                    workers.update();
+                    workerCoordinator.update();
                 }
             });
         }
@@ -165,12 +165,12 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherMember(boolean thatTakes) {
+    public boolean hasOtherRosterMember(boolean thatTakes) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
     @Override
-    public boolean hasHealthyMember(Duration minAge) {
+    public boolean hasHealthyRosterMember(Duration minAge) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
@@ -180,7 +180,7 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public void standDown(Duration time) {
+    public void leaveRosterFor(Duration time) {
         throw new AssertionError("a Leader lock has no roster");
     }
 

@@ -9,7 +9,7 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The real {@link Shards} and {@link Workers} of one pod in virtual time, with the two requests that a client sends. */
+/** The real {@link Shards} and {@link WorkerCoordinator} of one pod in virtual time, with the two requests that a client sends. */
 final class SimulatedShardPod implements WorkerHost {
 
     private static final String WORKER = "worker";
@@ -32,7 +32,7 @@ final class SimulatedShardPod implements WorkerHost {
     Runnable onWakeUp = () -> {};
 
     private final VirtualNodes nodes;
-    private final Workers workers;
+    private final WorkerCoordinator workerCoordinator;
     private long updateAt = Long.MAX_VALUE;
 
     /** One shard in the response to a poll. */
@@ -47,20 +47,20 @@ final class SimulatedShardPod implements WorkerHost {
         this.process = new VirtualProcess(nodes);
         this.shards = VirtualElection.shards(nodes.client(name, Duration.ofMinutes(1), process), lock, count, process);
         this.served = new ServedShards(shards, _ -> {});
-        this.workers = new Workers(Workers.Kind.SHARDS, this, WorkerReport.History.NONE);
-        shards.forEachElection((election, _) -> election.observe(_ -> updateWithin(0)));
+        this.workerCoordinator = new WorkerCoordinator(WorkerCoordinator.LockKind.SHARDS, this, WorkerReport.History.NONE);
+        shards.forEachElection((election, _) -> election.observe(_ -> scheduleUpdateWithin(0)));
         served.start();
     }
 
     /** Does what {@code ShardRoutes} does for a worker's poll. */
     ShardPollResponse poll(Set<Long> tokens) {
-        shards.asked(workers.takesShards());
-        Workers.Response response = workers.poll(new Workers.Poll(WORKER, tokens, true, false));
+        shards.asked(workerCoordinator.acceptsShards());
+        WorkerCoordinator.PollResponse response = workerCoordinator.poll(new WorkerCoordinator.PollRequest(WORKER, tokens, true, false));
         Map<Integer, Grant> grants = new HashMap<>();
         List<Election> elections = shards.elections();
         for (int shard = 0; shard < elections.size(); shard++) {
             Optional<ActiveTerm> term = elections.get(shard).term();
-            Duration validFor = term.map(response.validity()::get).orElse(Duration.ZERO);
+            Duration validFor = term.map(response.validityByTerm()::get).orElse(Duration.ZERO);
             if (validFor.isPositive()) {
                 grants.put(
                         shard,
@@ -78,11 +78,11 @@ final class SimulatedShardPod implements WorkerHost {
         }
         Election election = shards.elections().get(shard);
         Optional<ActiveTerm> term = election.term().filter(it -> it.fencingToken() == token);
-        term.ifPresent(it -> workers.onShardResigning(WORKER, shard, it));
-        if (!workers.takesShards()) {
+        term.ifPresent(it -> workerCoordinator.onShardResigning(WORKER, shard, it));
+        if (!workerCoordinator.acceptsShards()) {
             shards.asked(false);
         }
-        if (workers.resign(WORKER, term)) {
+        if (workerCoordinator.resign(WORKER, term)) {
             var _ = election.resign(token, Optional.empty());
         }
     }
@@ -108,13 +108,13 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public void updateWithin(long nanos) {
+    public void scheduleUpdateWithin(long nanos) {
         if (now() + nanos < updateAt) {
             updateAt = now() + nanos;
             process.after(nanos, () -> {
                 if (now() >= updateAt) {
                     updateAt = Long.MAX_VALUE;
-                    workers.update();
+                    workerCoordinator.update();
                 }
             });
         }
@@ -131,12 +131,12 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherMember(boolean thatTakes) {
+    public boolean hasOtherRosterMember(boolean thatTakes) {
         return shards.hasOtherMember(thatTakes);
     }
 
     @Override
-    public boolean hasHealthyMember(Duration minAge) {
+    public boolean hasHealthyRosterMember(Duration minAge) {
         return shards.hasHealthyMember(minAge);
     }
 
@@ -146,7 +146,7 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public void standDown(Duration time) {
+    public void leaveRosterFor(Duration time) {
         shards.handOver(Optional.of(time));
     }
 

@@ -5,7 +5,7 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -62,13 +62,13 @@ public final class ApiServer {
      * @param onReport called on the event loop with the lock name and each changed report
      */
     public record WorkerSettings(
-            Workers.Kind leaderLockKind,
+            WorkerCoordinator.LockKind leaderLockKind,
             Map<String, WorkerReport.History> histories,
             BooleanSupplier isCpuStarved,
             Function<String, Optional<String>> unhealthyReason,
             BiConsumer<String, WorkerReport> onReport) {
         static final WorkerSettings DEFAULT =
-                new WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
+                new WorkerSettings(WorkerCoordinator.LockKind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
     }
 
     /**

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.connections.NettyChannels;
-import dev.holdfast.sidecar.workers.Workers.Close;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
@@ -35,8 +35,8 @@ final class DisconnectDetector extends ChannelDuplexHandler {
      * Returns who closed the connection, and why. A client process that exits gracefully signals that by sending extra
      * bytes after its request.
      */
-    Close closeReason() {
-        return !hasClientDisconnected() ? Close.BY_SIDECAR : hasReceivedExitSignal ? Close.BY_EXIT : Close.BY_WORKER;
+    DisconnectCause closeReason() {
+        return !hasClientDisconnected() ? DisconnectCause.BY_SIDECAR : hasReceivedExitSignal ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
     }
 
     /** Whether the client closed or reset the connection before the sidecar closed it. */

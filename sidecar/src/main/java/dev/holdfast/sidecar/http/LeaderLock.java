@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -26,9 +26,9 @@ record LeaderLock(Election election, ElectionEventDispatcher events, LockWorkers
      * @param tokens the fencing tokens of the terms under which the worker is still working
      * @param isSingleTermRun whether the worker is {@code holdfast-run --once}, which exits after one term
      */
-    Workers.Response poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
+    WorkerCoordinator.PollResponse poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
         events.onApplicationRequest();
-        return workers.stateMachine().poll(new Workers.Poll(worker, tokens, tokens.isEmpty(), isSingleTermRun));
+        return workers.stateMachine().poll(new WorkerCoordinator.PollRequest(worker, tokens, tokens.isEmpty(), isSingleTermRun));
     }
 
     /**

@@ -8,7 +8,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.request.BadRequestException;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -138,7 +138,7 @@ final class LeaderRoutes {
     private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
             lock.election().supervise();
-            lock.workers().stateMachine().onSupervisor(call.hasChildFailedToStart());
+            lock.workers().stateMachine().recordSupervisorStartResult(call.hasChildFailedToStart());
         }
         return lock.election();
     }
@@ -157,9 +157,9 @@ final class LeaderRoutes {
             lock.events().onApplicationRequest();
             lock.workers().recordAnonymousRequest(call);
         }
-        Optional<Workers.Response> polled =
+        Optional<WorkerCoordinator.PollResponse> polled =
                 call.worker().map(worker -> lock.poll(worker.id(), worker.tokens(), call.isSingleTermRun()));
-        Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validity()))
+        Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validityByTerm()))
                 .orElseGet(lock::grantValidity);
         JsonObject json = LockState.render(lock.election(), leadership);
         polled.ifPresent(it -> LockState.addTimingFields(json, lock.election(), it.pollAfter()));

@@ -10,7 +10,7 @@ import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.Context;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -28,7 +28,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects the {@link Workers} state machine of one lock to the lock's elections, to HTTP requests and to a timer. Use
+ * Connects the {@link WorkerCoordinator} state machine of one lock to the lock's elections, to HTTP requests and to a timer. Use
  * it on the event loop only.
  */
 final class LockWorkers implements WorkerHost {
@@ -59,7 +59,7 @@ final class LockWorkers implements WorkerHost {
     private final Consumer<WorkerReport> onReport;
     private final Election firstElection;
     private final long clockOriginNanos;
-    private final Workers workers;
+    private final WorkerCoordinator workerCoordinator;
 
     /** The worker id for each event stream that a single worker has opened as its dedicated connection. */
     private final Map<EventStream, String> workerIdsByStream = new HashMap<>();
@@ -94,11 +94,11 @@ final class LockWorkers implements WorkerHost {
         this.clockOriginNanos = firstElection.now().monotonic();
         String lock = shards.map(Shards::lock).orElseGet(firstElection::lock);
         this.onReport = report -> settings.onReport().accept(lock, report);
-        this.workers = new Workers(
-                shards.isPresent() ? Workers.Kind.SHARDS : settings.leaderLockKind(),
+        this.workerCoordinator = new WorkerCoordinator(
+                shards.isPresent() ? WorkerCoordinator.LockKind.SHARDS : settings.leaderLockKind(),
                 this,
                 settings.histories().getOrDefault(lock, WorkerReport.History.NONE));
-        runLater(workers::update);
+        runLater(workerCoordinator::update);
     }
 
     /** Creates the adapter for a Leader lock. Call it before the election starts. */
@@ -119,15 +119,15 @@ final class LockWorkers implements WorkerHost {
         election.observe(event -> {
             switch (event) {
                 case ElectionEvent.Acquired _, ElectionEvent.HandingOver _, ElectionEvent.Lost _ ->
-                    runLater(workers::update);
+                    runLater(workerCoordinator::update);
                 default -> {}
             }
         });
     }
 
-    Workers stateMachine() {
+    WorkerCoordinator stateMachine() {
         assert Context.isOnEventLoopThread();
-        return workers;
+        return workerCoordinator;
     }
 
     /**
@@ -136,12 +136,12 @@ final class LockWorkers implements WorkerHost {
      */
     boolean admitOrReject(Call call) {
         boolean admits =
-                call.worker().map(worker -> workers.admits(worker.id())).orElse(true);
+                call.worker().map(worker -> workerCoordinator.isWithinWorkerLimit(worker.id())).orElse(true);
         if (!admits) {
             call.reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "a lock has at most " + Workers.MOST + " workers; send the same id with each request of a worker"));
+                    "a lock has at most " + WorkerCoordinator.MAX_WORKERS + " workers; send the same id with each request of a worker"));
         }
         return admits;
     }
@@ -152,7 +152,7 @@ final class LockWorkers implements WorkerHost {
      */
     void recordAnonymousRequest(Call call) {
         if (call.worker().isEmpty()) {
-            call.onCompletion(workers.onClaim());
+            call.onCompletion(workerCoordinator.beginAnonymousRequest());
         }
     }
 
@@ -162,7 +162,7 @@ final class LockWorkers implements WorkerHost {
      */
     Leadership grantAnonymousValidity(Election election) {
         return election.term()
-                .flatMap(workers::limitWithoutId)
+                .flatMap(workerCoordinator::anonymousValidityLimit)
                 .map(election::promise)
                 .orElseGet(election::promise);
     }
@@ -191,7 +191,7 @@ final class LockWorkers implements WorkerHost {
      * remaining validity, and is not assigned a new term.
      */
     Function<Election, Leadership> leadershipAfterResignation(Call call) {
-        var own = call.worker().map(worker -> workers.validityOf(worker.id()));
+        var own = call.worker().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
         return election -> own.isPresent() ? leadershipForWorker(election, own.get()) : grantAnonymousValidity(election);
     }
 
@@ -205,7 +205,7 @@ final class LockWorkers implements WorkerHost {
      * assigned to that worker, and true for a request without a worker id.
      */
     boolean resign(Optional<String> worker, Election election, long token) {
-        return worker.map(id -> workers.resign(id, findTerm(election, token))).orElse(true);
+        return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token))).orElse(true);
     }
 
     /**
@@ -215,8 +215,8 @@ final class LockWorkers implements WorkerHost {
     boolean recordShardResignation(Call call, Election election, int shard, long token) {
         call.worker()
                 .ifPresent(worker ->
-                        findTerm(election, token).ifPresent(term -> workers.onShardResigning(worker.id(), shard, term)));
-        return call.worker().isEmpty() || workers.takesShards();
+                        findTerm(election, token).ifPresent(term -> workerCoordinator.onShardResigning(worker.id(), shard, term)));
+        return call.worker().isEmpty() || workerCoordinator.acceptsShards();
     }
 
     /**
@@ -225,7 +225,7 @@ final class LockWorkers implements WorkerHost {
      */
     Optional<Duration> standDown(Call call, Optional<Duration> requested) {
         boolean othersWait = call.worker()
-                .filter(worker -> workers.isWantedByOthers(worker.id()))
+                .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait ? Optional.of(min(requested.orElse(OTHER_PODS_HEAD_START), OTHER_PODS_HEAD_START)) : requested;
     }
@@ -249,10 +249,10 @@ final class LockWorkers implements WorkerHost {
         EventStream stream = new EventStream(call, new PollEventSource(), NO_STALL_TIMEOUT);
         DisconnectDetector watch = DisconnectDetector.install(call);
         workerIdsByStream.put(stream, worker);
-        workers.onConnected(worker);
+        workerCoordinator.onConnected(worker);
         call.onCompletion(() -> {
             workerIdsByStream.remove(stream);
-            workers.onDisconnected(worker, watch.closeReason());
+            workerCoordinator.onDisconnected(worker, watch.closeReason());
         });
         stream.start();
     }
@@ -263,12 +263,12 @@ final class LockWorkers implements WorkerHost {
      * @param wake asks the worker to poll; must not call back into this object
      * @return the callback to run when the worker stops using that stream
      */
-    Consumer<Workers.Close> connectViaProcessStream(String worker, Runnable wake) {
+    Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable wake) {
         wakeCallbacks.add(wake);
-        workers.onConnected(worker);
-        return close -> {
+        workerCoordinator.onConnected(worker);
+        return disconnectCause -> {
             wakeCallbacks.remove(wake);
-            workers.onDisconnected(worker, close);
+            workerCoordinator.onDisconnected(worker, disconnectCause);
         };
     }
 
@@ -307,13 +307,13 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public void updateWithin(long nanos) {
+    public void scheduleUpdateWithin(long nanos) {
         if (now() + nanos < updateDeadlineNanos) {
             updateDeadlineNanos = now() + nanos;
             context.owner().cancelTimer(updateTimerId);
             updateTimerId = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
                 updateDeadlineNanos = Long.MAX_VALUE;
-                workers.update();
+                workerCoordinator.update();
             });
         }
     }
@@ -346,12 +346,12 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherMember(boolean thatTakes) {
+    public boolean hasOtherRosterMember(boolean thatTakes) {
         return shards.orElseThrow().hasOtherMember(thatTakes);
     }
 
     @Override
-    public boolean hasHealthyMember(Duration minAge) {
+    public boolean hasHealthyRosterMember(Duration minAge) {
         return shards.orElseThrow().hasHealthyMember(minAge);
     }
 
@@ -361,7 +361,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public void standDown(Duration time) {
+    public void leaveRosterFor(Duration time) {
         shards.orElseThrow().handOver(Optional.of(time));
     }
 
@@ -372,10 +372,10 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public void onReport(WorkerReport report) {
-        if (!report.haveGone()) {
+        if (!report.areAllWorkersGone()) {
             starvedStandbyCheckCount = 0;
         } else if (shards.isPresent() && !hasResigned()) {
-            standDown(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
+            leaveRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
         onReport.accept(report);
     }

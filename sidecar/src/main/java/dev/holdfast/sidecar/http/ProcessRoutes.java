@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
@@ -61,7 +61,7 @@ final class ProcessRoutes {
                 stream.detachWorker(poll.lock(), poll.worker());
             }
             // A null entry makes the client repeat that poll as a separate request, whose response explains the error.
-            if (poll.hasWorkerExited() || lock == null || !lock.workers().stateMachine().admits(poll.worker())) {
+            if (poll.hasWorkerExited() || lock == null || !lock.workers().stateMachine().isWithinWorkerLimit(poll.worker())) {
                 responses.add(null);
             } else {
                 responses.add(executePoll(lock, poll, stream));
@@ -99,11 +99,11 @@ final class ProcessRoutes {
         if (stream != null) {
             stream.attachWorker(lock, poll.worker());
         }
-        Workers.Response polled = lock.poll(poll.worker(), poll.fencingTokens(), false);
+        WorkerCoordinator.PollResponse polled = lock.poll(poll.worker(), poll.fencingTokens(), false);
         JsonObject json =
                 LockState.addTimingFields(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
-        if (!polled.validity().isEmpty()
-                && LockWorkers.leadershipForWorker(lock.election(), polled.validity()) instanceof Leadership.Leading leading) {
+        if (!polled.validityByTerm().isEmpty()
+                && LockWorkers.leadershipForWorker(lock.election(), polled.validityByTerm()) instanceof Leadership.Leading leading) {
             LockState.addTermFields(json, lock.election(), leading);
         }
         return json;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.sidecar.http.EventStream.State;
-import dev.holdfast.sidecar.workers.Workers.Close;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
@@ -32,7 +32,7 @@ final class ProcessStream implements EventStream.Source {
     /** The names of the locks whose workers must poll, and have not been notified yet. */
     private final Set<String> locksToNotify = new LinkedHashSet<>();
 
-    private record AttachedWorker(String worker, Consumer<Close> disconnect) {}
+    private record AttachedWorker(String worker, Consumer<DisconnectCause> disconnect) {}
 
     ProcessStream(Call call) {
         this.call = call;
@@ -58,9 +58,9 @@ final class ProcessStream implements EventStream.Source {
         AttachedWorker present = workersByLock.get(name);
         if (present == null || !present.worker.equals(worker)) {
             if (present != null) {
-                present.disconnect.accept(Close.BY_SIDECAR); // The replaced worker may still be working.
+                present.disconnect.accept(DisconnectCause.BY_SIDECAR); // The replaced worker may still be working.
             }
-            Consumer<Close> disconnect = lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
+            Consumer<DisconnectCause> disconnect = lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
             // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
             // until the application watches the lock.
             Runnable stopListening = lock.events().listenUntilStopped(call, () -> {});
@@ -74,7 +74,7 @@ final class ProcessStream implements EventStream.Source {
         AttachedWorker present = workersByLock.get(lock);
         if (present != null && present.worker.equals(worker)) {
             workersByLock.remove(lock);
-            present.disconnect.accept(Close.BY_WORKER);
+            present.disconnect.accept(DisconnectCause.BY_WORKER);
         }
     }
 

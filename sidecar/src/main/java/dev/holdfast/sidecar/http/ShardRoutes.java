@@ -42,13 +42,13 @@ final class ShardRoutes {
         boolean wantsMore = query.optionalBoolean("more").orElse(true);
         Runnable respond = () -> call.respond(200, lock.poll(call, wantsMore, isFinished));
         boolean othersWantMore = call.worker()
-                .filter(worker -> lock.workers().stateMachine().isWantedByOthers(worker.id()))
+                .filter(worker -> lock.workers().stateMachine().isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         lock.pollIntervals().onPoll(lock.shards().elections().getFirst().now());
         if (isFinished || call.worker().isPresent()) {
             lock.pollIntervals().markReleasesShardsEarly();
         }
-        boolean acceptsShards = (wantsMore || othersWantMore) && lock.workers().stateMachine().takesShards();
+        boolean acceptsShards = (wantsMore || othersWantMore) && lock.workers().stateMachine().acceptsShards();
         // Only a request without a worker id waits for the join, because a worker might be frozen by the time of the
         // response.
         if (lock.shards().asked(acceptsShards) && call.worker().isEmpty()) {
@@ -120,7 +120,7 @@ final class ShardRoutes {
 
     private static void handOverAllShards(Call call, ShardState lock, Optional<Duration> standDown) {
         boolean isWholePod = call.worker()
-                .map(worker -> lock.workers().stateMachine().leave(worker.id()))
+                .map(worker -> lock.workers().stateMachine().removeShardWorker(worker.id()))
                 .orElse(true);
         if (isWholePod) {
             lock.shards().handOver(standDown);

@@ -6,7 +6,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -113,11 +113,11 @@ final class ShardState {
             return render(workers::grantAnonymousValidity, true, tryFinish);
         }
         WorkerHeaders worker = call.worker().get();
-        Workers.Response polled =
-                workers.stateMachine().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore, false));
+        WorkerCoordinator.PollResponse polled =
+                workers.stateMachine().poll(new WorkerCoordinator.PollRequest(worker.id(), worker.tokens(), wantsMore, false));
         boolean waitsToRejoin = wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
         return LockState.addTimingFields(
-                render(election -> LockWorkers.leadershipForWorker(election, polled.validity()), true, tryFinish),
+                render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),
                 waitsToRejoin ? REJOIN_POLL_INTERVAL : polled.pollAfter());
     }
@@ -201,10 +201,10 @@ final class ShardState {
     }
 
     private String explainNoShards() {
-        if (!workers.stateMachine().takesShards()) {
+        if (!workers.stateMachine().acceptsShards()) {
             return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again, or still runs on a shard that has moved";
         }
-        if (workers.stateMachine().standsDown()) {
+        if (workers.stateMachine().isBackingOffWithoutWorker()) {
             return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"
                     + " worker polls, or in some minutes; to read the state, use GET /v1/locks/" + shards.lock()
                     + "/status";

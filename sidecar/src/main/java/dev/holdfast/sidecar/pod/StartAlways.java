@@ -5,7 +5,7 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -65,8 +65,8 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public Workers.Kind leaderLockKind() {
-        return Workers.Kind.LEADER;
+    public WorkerCoordinator.LockKind leaderLockKind() {
+        return WorkerCoordinator.LockKind.LEADER;
     }
 
     @Override

@@ -6,7 +6,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -80,7 +80,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     boolean isStartupFailure(Exception probeFailure);
 
     /** The kind of this pod's Leader locks, which determines what happens to a term that has lost its worker. */
-    Workers.Kind leaderLockKind();
+    WorkerCoordinator.LockKind leaderLockKind();
 
     /**
      * Whether a hand-over requested by the operator must wait until the application shows that it would notice the

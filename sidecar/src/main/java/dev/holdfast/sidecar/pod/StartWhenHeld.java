@@ -7,7 +7,7 @@ import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.net.ConnectException;
 import java.nio.file.Path;
 import java.util.Comparator;
@@ -94,8 +94,8 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
     }
 
     @Override
-    public Workers.Kind leaderLockKind() {
-        return Workers.Kind.WHEN_HELD;
+    public WorkerCoordinator.LockKind leaderLockKind() {
+        return WorkerCoordinator.LockKind.WHEN_HELD;
     }
 
     @Override

@@ -1,15 +1,15 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.sidecar.workers.Workers.Poll;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
 import java.util.Collection;
 
 /**
- * The rules of {@link Workers} that depend on the {@linkplain Workers.Kind kind of lock}. Each default method is the
- * rule that two of the three kinds share. Call it only on the thread that uses {@link Workers}.
+ * The rules of {@link WorkerCoordinator} that depend on the {@linkplain WorkerCoordinator.LockKind kind of lock}. Each default method is the
+ * rule that two of the three kinds share. Call it only on the thread that uses {@link WorkerCoordinator}.
  */
 sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssignmentPolicy, ShardAssignmentPolicy {
 
-    static AssignmentPolicy of(Workers.Kind kind, WorkerHost host, ShardBackOff backOff) {
+    static AssignmentPolicy of(WorkerCoordinator.LockKind kind, WorkerHost host, ShardBackOff backOff) {
         return switch (kind) {
             case LEADER -> new LeaderAssignmentPolicy(host);
             case WHEN_HELD -> new WhenHeldAssignmentPolicy();
@@ -18,12 +18,12 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether the polling worker may be given a term that it does not have yet. */
-    default boolean acceptsNewTerm(Workers workers, Poll poll) {
-        return poll.wantsMore();
+    default boolean acceptsNewTerm(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
+        return pollRequest.wantsNewTerm();
     }
 
     /** Whether the polling worker gets more validity for a term that is already assigned to it. */
-    default boolean mayExtendValidity(Workers workers, Assignment assignment, Poll poll) {
+    default boolean mayExtendValidity(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return true;
     }
 
@@ -31,19 +31,19 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
      * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
      * worker has run out. The replacement of a crashed worker does not need this permission.
      */
-    default boolean mayContinueLapsedTerm(Workers workers, Assignment assignment, Poll poll) {
+    default boolean mayContinueLapsedTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return false;
     }
 
     /** Called when a term has just entered the phase {@code EXPIRED}. */
-    default void onExpired(Workers workers, Assignment assignment) {}
+    default void onExpired(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 
     /**
      * Called when a worker that wants a term has polled, and was not given this expired one.
      *
-     * @return the maximum delay until that worker's next poll, in nanoseconds; {@link Assignment#NEVER} for no limit
+     * @return the maximum delay until that worker's next poll, in nanoseconds; {@link TermAssignment#NEVER} for no limit
      */
-    long onPollForExpiredTerm(Workers workers, Assignment assignment);
+    long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
     /** Whether a term is offered to other pods once this pod has no worker left. */
     default boolean offersIdleTerms() {
@@ -51,10 +51,10 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Offers a term without a worker to other pods. Called periodically, and only if {@link #offersIdleTerms}. */
-    void offerIdleTerm(Workers workers, Assignment assignment);
+    void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
     /** Whether this pod, which has no worker left, is still looking for a standby to take one of these terms. */
-    default boolean isLookingForStandby(Collection<Assignment> assignments) {
+    default boolean isLookingForStandby(Collection<TermAssignment> assignments) {
         return false;
     }
 

@@ -15,18 +15,18 @@ final class LeaderAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public long onPollForExpiredTerm(Workers workers, Assignment assignment) {
-        workers.end(assignment);
-        return Assignment.NEVER;
+    public long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        workerCoordinator.handOverTerm(assignment);
+        return TermAssignment.NEVER;
     }
 
     @Override
-    public void offerIdleTerm(Workers workers, Assignment assignment) {
-        host.checkForStandby(isWaiting -> workers.onStandbyCheck(assignment, isWaiting));
+    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        host.checkForStandby(isWaiting -> workerCoordinator.onStandbyCheck(assignment, isWaiting));
     }
 
     @Override
-    public boolean isLookingForStandby(Collection<Assignment> assignments) {
+    public boolean isLookingForStandby(Collection<TermAssignment> assignments) {
         return assignments.stream().anyMatch(assignment -> !assignment.hasNoStandby);
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.sidecar.workers.Workers.Poll;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
 
 /**
  * The rules for a Shards lock, where each term is one shard and a worker may have many. A shard whose worker has expired
@@ -18,8 +18,8 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
 
     /** A shard that no worker wants must still be assigned to one, which then works on it or releases it. */
     @Override
-    public boolean acceptsNewTerm(Workers workers, Poll poll) {
-        return poll.wantsMore() || !workers.isWantedByOthers(poll.worker());
+    public boolean acceptsNewTerm(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
+        return pollRequest.wantsNewTerm() || !workerCoordinator.isTermWantedByOtherWorker(pollRequest.workerId());
     }
 
     /**
@@ -28,30 +28,30 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
      * moves like the shard of an unresponsive worker.
      */
     @Override
-    public boolean mayExtendValidity(Workers workers, Assignment assignment, Poll poll) {
-        boolean isBlockedByHungRound = workers.hasHungRound(poll.worker())
-                && !Workers.isNamed(assignment, poll)
-                && host.now() - assignment.assignedAt > Workers.GRACE
-                && host.hasOtherMember(true);
+    public boolean mayExtendValidity(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+        boolean isBlockedByHungRound = workerCoordinator.hasHungRound(pollRequest.workerId())
+                && !WorkerCoordinator.isListedInPoll(assignment, pollRequest)
+                && host.now() - assignment.assignedAtNanos > WorkerCoordinator.WORKER_GRACE_PERIOD_NANOS
+                && host.hasOtherRosterMember(true);
         return !isBlockedByHungRound;
     }
 
     @Override
-    public void onExpired(Workers workers, Assignment assignment) {
-        workers.end(assignment);
+    public void onExpired(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        workerCoordinator.handOverTerm(assignment);
     }
 
     /** Does nothing, because {@link #onExpired} ends an expired term before any poll can see it. */
     @Override
-    public long onPollForExpiredTerm(Workers workers, Assignment assignment) {
-        return Assignment.NEVER;
+    public long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        return TermAssignment.NEVER;
     }
 
     /** Leaves the roster if another pod is in it, which hands over all shards. */
     @Override
-    public void offerIdleTerm(Workers workers, Assignment assignment) {
-        if (!assignment.term.isHandingOver() && backOff.leave()) {
-            assignment.phase = Assignment.Phase.ENDED;
+    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        if (!assignment.term.isHandingOver() && backOff.tryLeaveRoster()) {
+            assignment.phase = TermAssignment.Phase.ENDED;
         }
     }
 

@@ -17,72 +17,72 @@ final class ShardBackOff {
      * The length of the first backoff. It is also how long a shard failure counts as recent, and how long a shard must
      * run before its next failure no longer counts as a repeat.
      */
-    private static final long SHORTEST = Duration.ofMinutes(1).toNanos();
+    private static final long MIN_BACKOFF_NANOS = Duration.ofMinutes(1).toNanos();
 
-    private static final long LONGEST = Duration.ofMinutes(10).toNanos();
+    private static final long MAX_BACKOFF_NANOS = Duration.ofMinutes(10).toNanos();
 
     /**
      * How long this pod lets other pods go first after a repeated failure. It is long enough for the worker of another
      * pod that failed earlier to poll and accept shards again.
      */
-    private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
+    private static final long PEER_HEAD_START_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
      * How long before a failure another pod must have joined for its health to rule out a shared outage. A newer pod
      * may simply have missed the outage.
      */
-    private static final long TIME_TO_FAIL = Duration.ofSeconds(10).toNanos();
+    private static final long MIN_HEALTHY_PEER_AGE_NANOS = Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
-    private static final long MAX_CLIENT_BACKOFF = Duration.ofSeconds(30).toNanos();
+    private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A client that stops gracefully announces its stop within this time after releasing its first shard. */
-    private static final long STOP_FOLLOWS = Duration.ofSeconds(2).toNanos();
+    private static final long STOP_NOTICE_WINDOW_NANOS = Duration.ofSeconds(2).toNanos();
 
     private final WorkerHost host;
-    private final Period afterCrashes = new Period();
-    private final Period withoutWorker = new Period();
-    private final Map<Integer, Failure> lastFailures = new HashMap<>();
-    private final Map<Integer, Failure> earlierFailures = new HashMap<>();
+    private final ExponentialBackoff crashLoopBackoff = new ExponentialBackoff();
+    private final ExponentialBackoff noWorkerBackoff = new ExponentialBackoff();
+    private final Map<Integer, Failure> lastFailureByShard = new HashMap<>();
+    private final Map<Integer, Failure> previousFailureByShard = new HashMap<>();
 
     /** Until when this pod reports itself as failing, because most of its shards have failed; 0 if it does not. */
-    private long failingUntil;
+    private long failingUntilNanos;
 
     /**
      * A failure of the work on one shard.
      *
-     * @param repeats the number of consecutive failures of the same shard before this one
+     * @param repeatCount the number of consecutive failures of the same shard before this one
      */
-    private record Failure(String worker, long at, int repeats) {
+    private record Failure(String workerId, long failedAtNanos, int repeatCount) {
 
         /**
          * When the client would retry the shard. Its backoff starts at one second and doubles with each repeat. The
-         * result is at least {@link #OTHERS_TRY} after the failure.
+         * result is at least {@link #PEER_HEAD_START_NANOS} after the failure.
          */
-        long retryAt() {
-            return at
+        long clientRetryAtNanos() {
+            return failedAtNanos
                     + Math.clamp(
-                            Duration.ofSeconds(1L << Math.min(repeats, 5)).toNanos(), OTHERS_TRY, MAX_CLIENT_BACKOFF);
+                            Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(), PEER_HEAD_START_NANOS, MAX_CLIENT_BACKOFF_NANOS);
         }
     }
 
-    /** An exponential backoff. It resets to the minimum if the previous one ended more than {@link #LONGEST} ago. */
-    private final class Period {
-        long length;
-        long end;
+    /** An exponential backoff. It resets to the minimum if the previous one ended more than {@link #MAX_BACKOFF_NANOS} ago. */
+    private final class ExponentialBackoff {
+        long lengthNanos;
+        long endNanos;
 
         /** Starts the next backoff unless one is still running, and returns the remaining time. */
-        Duration begin() {
+        Duration startOrContinue() {
             long now = host.now();
-            if (now >= end) {
-                length = now - end > LONGEST ? SHORTEST : Math.clamp(2 * length, SHORTEST, LONGEST);
-                end = now + length;
+            if (now >= endNanos) {
+                lengthNanos = now - endNanos > MAX_BACKOFF_NANOS ? MIN_BACKOFF_NANOS : Math.clamp(2 * lengthNanos, MIN_BACKOFF_NANOS, MAX_BACKOFF_NANOS);
+                endNanos = now + lengthNanos;
             }
-            return Duration.ofNanos(end - now);
+            return Duration.ofNanos(endNanos - now);
         }
 
-        boolean lasts() {
-            return host.now() < end;
+        boolean isActive() {
+            return host.now() < endNanos;
         }
     }
 
@@ -91,34 +91,34 @@ final class ShardBackOff {
     }
 
     void onCrashLoop() {
-        afterCrashes.begin();
+        crashLoopBackoff.startOrContinue();
     }
 
     /**
      * Whether this pod should hand over all shards and accept none, because it is backing off after a crash loop and
      * another pod accepts shards.
      */
-    boolean givesWay() {
-        return afterCrashes.lasts() && host.hasOtherMember(true);
+    boolean shouldYieldShards() {
+        return crashLoopBackoff.isActive() && host.hasOtherRosterMember(true);
     }
 
     /**
      * Records that the work on a shard has failed. The shard plan would keep moving the shard straight back from a
-     * healthy pod, so after a repeated failure this pod stops accepting shards; see {@link #takesShards}.
+     * healthy pod, so after a repeated failure this pod stops accepting shards; see {@link #acceptsShards}.
      *
-     * @param since when the shard was assigned to the worker
+     * @param assignedAtNanos when the shard was assigned to the worker
      */
-    void onFailure(String worker, int shard, long since) {
+    void onFailure(String worker, int shard, long assignedAtNanos) {
         long now = host.now();
-        Failure before = lastFailures.get(shard);
-        int repeats = before != null && now - before.at < LONGEST && now - since < SHORTEST ? before.repeats + 1 : 0;
-        earlierFailures.compute(shard, (_, _) -> before);
-        lastFailures.put(shard, new Failure(worker, now, repeats));
+        Failure before = lastFailureByShard.get(shard);
+        int repeatCount = before != null && now - before.failedAtNanos < MAX_BACKOFF_NANOS && now - assignedAtNanos < MIN_BACKOFF_NANOS ? before.repeatCount + 1 : 0;
+        previousFailureByShard.compute(shard, (_, _) -> before);
+        lastFailureByShard.put(shard, new Failure(worker, now, repeatCount));
         // Report this pod as failing only if most of its shards fail. An occasional error or a poison message is not an
         // outage, and must not cause shards to move to another pod that is broken.
         long failed = recentFailures().count();
         if (failed > 1 && 2 * failed > host.terms().size()) {
-            failingUntil = now + SHORTEST;
+            failingUntilNanos = now + MIN_BACKOFF_NANOS;
             host.reportFailing(true);
         }
     }
@@ -127,12 +127,12 @@ final class ShardBackOff {
      * Undoes the failures that were recorded for this worker just before it announced its stop. A stopping client
      * releases its shards and announces the stop concurrently, so a release that arrived first was not a failure.
      */
-    void onStop(String worker) {
-        for (int shard : List.copyOf(lastFailures.keySet())) {
-            lastFailures.computeIfPresent(
+    void onWorkerStopping(String worker) {
+        for (int shard : List.copyOf(lastFailureByShard.keySet())) {
+            lastFailureByShard.computeIfPresent(
                     shard,
-                    (_, last) -> last.worker.equals(worker) && host.now() - last.at < STOP_FOLLOWS
-                            ? earlierFailures.remove(shard)
+                    (_, last) -> last.workerId.equals(worker) && host.now() - last.failedAtNanos < STOP_NOTICE_WINDOW_NANOS
+                            ? previousFailureByShard.remove(shard)
                             : last);
         }
     }
@@ -146,35 +146,35 @@ final class ShardBackOff {
      *       This pod then waits only until its client would retry, so that no single pod gets the whole backlog.
      * </ul>
      */
-    boolean takesShards() {
-        if (givesWay()) {
+    boolean acceptsShards() {
+        if (shouldYieldShards()) {
             return false;
         }
         long now = host.now();
         List<Failure> repeated =
-                recentFailures().filter(failure -> failure.repeats > 0).toList();
+                recentFailures().filter(failure -> failure.repeatCount > 0).toList();
         if (repeated.isEmpty()) {
             return true;
         }
-        long lastFailure = failingUntil - SHORTEST;
+        long lastFailure = failingUntilNanos - MIN_BACKOFF_NANOS;
         boolean isOutage =
-                now < failingUntil && !host.hasHealthyMember(Duration.ofNanos(now - lastFailure + TIME_TO_FAIL));
-        return (isOutage && repeated.stream().allMatch(failure -> now >= failure.retryAt()))
-                || !host.hasOtherMember(repeated.stream().allMatch(failure -> now - failure.at >= OTHERS_TRY));
+                now < failingUntilNanos && !host.hasHealthyRosterMember(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_AGE_NANOS));
+        return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
+                || !host.hasOtherRosterMember(repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));
     }
 
     private Stream<Failure> recentFailures() {
-        return lastFailures.values().stream().filter(failure -> host.now() - failure.at < SHORTEST);
+        return lastFailureByShard.values().stream().filter(failure -> host.now() - failure.failedAtNanos < MIN_BACKOFF_NANOS);
     }
 
     /**
      * Leaves the roster for a backoff period, unless this pod is its only member. Called when a request without a
      * worker id has made the pod acquire a shard that no worker takes. Returns whether the pod has left.
      */
-    boolean leave() {
-        boolean leaves = host.hasOtherMember(false);
+    boolean tryLeaveRoster() {
+        boolean leaves = host.hasOtherRosterMember(false);
         if (leaves) {
-            host.standDown(withoutWorker.begin());
+            host.leaveRosterFor(noWorkerBackoff.startOrContinue());
         }
         return leaves;
     }
@@ -184,18 +184,18 @@ final class ShardBackOff {
      * worker or no other pod is left. Returns whether the pod is still backing off for lack of a worker.
      */
     boolean update(boolean hasWorker) {
-        if (failingUntil != 0 && host.now() >= failingUntil) {
-            failingUntil = 0;
+        if (failingUntilNanos != 0 && host.now() >= failingUntilNanos) {
+            failingUntilNanos = 0;
             host.reportFailing(false);
         }
-        if (withoutWorker.lasts() && (hasWorker || !host.hasOtherMember(false))) {
-            withoutWorker.end = host.now();
-            host.standDown(Duration.ZERO);
+        if (noWorkerBackoff.isActive() && (hasWorker || !host.hasOtherRosterMember(false))) {
+            noWorkerBackoff.endNanos = host.now();
+            host.leaveRosterFor(Duration.ZERO);
         }
-        return withoutWorker.lasts();
+        return noWorkerBackoff.isActive();
     }
 
-    boolean standsDown() {
-        return withoutWorker.lasts();
+    boolean isBackingOffWithoutWorker() {
+        return noWorkerBackoff.isActive();
     }
 }

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.sidecar.workers.Assignment.Phase;
-import dev.holdfast.sidecar.workers.Workers.Poll;
+import dev.holdfast.sidecar.workers.TermAssignment.Phase;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
 import java.time.Duration;
 
 /**
@@ -15,16 +15,16 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     private static final long ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
 
     @Override
-    public boolean mayContinueLapsedTerm(Workers workers, Assignment assignment, Poll poll) {
-        return assignment.belongsTo(poll.worker())
-                || (assignment.phase == Phase.EXPIRED && poll.wantsMore() && workers.untilDelayIsOver(assignment) <= 0);
+    public boolean mayContinueLapsedTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+        return assignment.belongsTo(pollRequest.workerId())
+                || (assignment.phase == Phase.EXPIRED && pollRequest.wantsNewTerm() && workerCoordinator.remainingLockDelayNanos(assignment) <= 0);
     }
 
     /** Makes the waiting worker poll again as soon as {@code lockDelay} has passed. */
     @Override
-    public long onPollForExpiredTerm(Workers workers, Assignment assignment) {
-        long remainingNanos = workers.untilDelayIsOver(assignment);
-        return remainingNanos > 0 ? remainingNanos + ROUNDING_MARGIN_NANOS : Assignment.NEVER;
+    public long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        long remainingNanos = workerCoordinator.remainingLockDelayNanos(assignment);
+        return remainingNanos > 0 ? remainingNanos + ROUNDING_MARGIN_NANOS : TermAssignment.NEVER;
     }
 
     @Override
@@ -33,7 +33,7 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public void offerIdleTerm(Workers workers, Assignment assignment) {}
+    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 
     @Override
     public boolean capsValidityWhenWorkerIsOverdue() {

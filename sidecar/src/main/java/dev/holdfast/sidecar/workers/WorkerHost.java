@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * The interface through which {@link Workers} uses its lock, the clock and the rest of the sidecar. No method may call
- * back into {@link Workers} before it returns.
+ * The interface through which {@link WorkerCoordinator} uses its lock, the clock and the rest of the sidecar. No method may call
+ * back into {@link WorkerCoordinator} before it returns.
  */
 public interface WorkerHost {
     /** A monotonic clock in nanoseconds, which is never negative. */
@@ -20,8 +20,8 @@ public interface WorkerHost {
 
     Duration lockDelay();
 
-    /** Calls {@link Workers#update} after this many nanoseconds at the latest. */
-    void updateWithin(long nanos);
+    /** Calls {@link WorkerCoordinator#update} after this many nanoseconds at the latest. */
+    void scheduleUpdateWithin(long nanos);
 
     /** Tells all connected workers to poll. */
     void wakeWorkers();
@@ -32,9 +32,9 @@ public interface WorkerHost {
     /**
      * Whether another pod is in the shard roster. Only for a Shards lock.
      *
-     * @param thatTakes whether to count only pods that accept more shards
+     * @param mustAcceptShards whether to count only pods that accept more shards
      */
-    boolean hasOtherMember(boolean thatTakes);
+    boolean hasOtherRosterMember(boolean mustAcceptShards);
 
     /**
      * Whether another pod accepts more shards and does not {@linkplain #reportFailing report that it is failing}. Only
@@ -42,7 +42,7 @@ public interface WorkerHost {
      *
      * @param minAge how long a pod must have been in the roster to count
      */
-    boolean hasHealthyMember(Duration minAge);
+    boolean hasHealthyRosterMember(Duration minAge);
 
     /** Reports to the other pods whether most of this pod's shards have recently failed. Only for a Shards lock. */
     void reportFailing(boolean isFailing);
@@ -51,7 +51,7 @@ public interface WorkerHost {
      * Hands over all shards and leaves the roster. No request makes the pod rejoin for the given time, which replaces
      * the time of any earlier call. Only for a Shards lock.
      */
-    void standDown(Duration time);
+    void leaveRosterFor(Duration time);
 
     /** Notifies the election that the last holdfast-run with {@code --once} has exited. May be called repeatedly. */
     void endSupervision();

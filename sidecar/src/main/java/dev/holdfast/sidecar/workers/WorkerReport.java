@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.workers;
 
 /**
- * A snapshot of one lock's workers, which {@link Workers} reports to the rest of the sidecar.
+ * A snapshot of one lock's workers, which {@link WorkerCoordinator} reports to the rest of the sidecar.
  *
  * @param isCrashLooping whether two workers have recently crashed within ten minutes of each other
  * @param hasFailedToStart whether the program under holdfast-run failed at its last start
@@ -9,8 +9,8 @@ package dev.holdfast.sidecar.workers;
 public record WorkerReport(
         Status status, History history, boolean isCrashLooping, boolean hasFailedToStart, Demand demand) {
 
-    /** The state of a new pod. {@link Workers} starts from this state, and reports only changes. */
-    public static final WorkerReport FIRST = new WorkerReport(Status.UNUSED, History.NONE, false, false, Demand.NONE);
+    /** The state of a new pod. {@link WorkerCoordinator} starts from this state, and reports only changes. */
+    public static final WorkerReport INITIAL = new WorkerReport(Status.UNUSED, History.NONE, false, false, Demand.NONE);
 
     /** How persistently the application requests a Leader lock, with or without workers. */
     public enum Demand {
@@ -46,7 +46,7 @@ public record WorkerReport(
         LASTING
     }
 
-    public boolean haveGone() {
+    public boolean areAllWorkersGone() {
         return status == Status.LEAVING || status == Status.ABSENT;
     }
 }

@@ -7,7 +7,7 @@ import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -387,7 +387,7 @@ class OpenApiTest {
                 .get(10, TimeUnit.SECONDS);
         String path = "/v1/locks/payments";
         List<DedicatedConnection> connections = new ArrayList<>();
-        for (int i = 0; i < Workers.MOST; i++) {
+        for (int i = 0; i < WorkerCoordinator.MAX_WORKERS; i++) {
             connections.add(new DedicatedConnection(ApiFixture.uri(port, path + "/events"), "w" + i));
         }
         for (DedicatedConnection connection : connections) {

@@ -13,7 +13,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
-import dev.holdfast.sidecar.workers.Workers;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.json.JsonObject;
@@ -69,7 +69,7 @@ class WorkerRoutesTest {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
             var settings = new ApiServer.WorkerSettings(
-                    Workers.Kind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
+                    WorkerCoordinator.LockKind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.keyLeaseRegistry, settings);
             server = join(api.listen(port));
             election.start();
@@ -79,7 +79,7 @@ class WorkerRoutesTest {
         private void onReport(String lock, WorkerReport report) {
             demand = report.demand();
             statuses.add(report.status());
-            election.stand(report.haveGone() ? Standing.FAILING : Standing.WORKS);
+            election.stand(report.areAllWorkersGone() ? Standing.FAILING : Standing.WORKS);
         }
 
         HttpWorker worker(String id) {

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.workers;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.SampleSize;
-import dev.holdfast.sidecar.workers.Workers.Kind;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
 import java.util.Optional;
 import java.util.stream.LongStream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Runs {@link Workers} through random schedules. {@code -Dsimulation.schedules=…} sets their number, and
+ * Runs {@link WorkerCoordinator} through random schedules. {@code -Dsimulation.schedules=…} sets their number, and
  * {@code -Dsimulation.seed=…} repeats the one that a failure names.
  */
 class WorkerSimulationTest {
@@ -20,7 +20,7 @@ class WorkerSimulationTest {
 
     @ParameterizedTest
     @EnumSource
-    void rulesHoldInEverySchedule(Kind kind) {
+    void rulesHoldInEverySchedule(LockKind kind) {
         Long only = Long.getLong("simulation.seed");
         LongStream seeds = only == null ? LongStream.rangeClosed(1, SCHEDULES) : LongStream.of(only);
 
@@ -53,7 +53,7 @@ class WorkerSimulationTest {
         "PROTECTS_ONLY_THE_VALIDITY, WHEN_HELD, LONG_STEP",
         "PROTECTS_ONLY_THE_VALIDITY, SHARDS, LONG_STEP"
     })
-    void plantedFaultIsFound(WorkersFault fault, Kind kind, WorkerRule rule) {
+    void plantedFaultIsFound(WorkersFault fault, LockKind kind, WorkerRule rule) {
         assertThat(LongStream.rangeClosed(1, 1_000)
                         .filter(seed -> brokenRule(kind, seed, fault).equals(Optional.of(rule)))
                         .findFirst())
@@ -61,7 +61,7 @@ class WorkerSimulationTest {
                 .isPresent();
     }
 
-    private static Optional<WorkerRule> brokenRule(Kind kind, long seed, WorkersFault fault) {
+    private static Optional<WorkerRule> brokenRule(LockKind kind, long seed, WorkersFault fault) {
         try {
             new WorkerSimulation(kind, seed, fault).run();
             return Optional.empty();

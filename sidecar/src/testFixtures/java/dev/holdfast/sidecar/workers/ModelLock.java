@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A model of the lock and the sidecar as {@link Workers} sees them, with a clock that the test advances. Times are in
+ * A model of the lock and the sidecar as {@link WorkerCoordinator} sees them, with a clock that the test advances. Times are in
  * milliseconds.
  */
 final class ModelLock implements WorkerHost {
@@ -63,13 +63,13 @@ final class ModelLock implements WorkerHost {
     }
 
     /** Runs what is due on the event loop. */
-    void runDueTasks(Workers workers) {
+    void runDueTasks(WorkerCoordinator workerCoordinator) {
         List<Runnable> due = List.copyOf(replies);
         replies.clear();
         due.forEach(Runnable::run);
         if (updateAt <= millis) {
             updateAt = Long.MAX_VALUE;
-            workers.update();
+            workerCoordinator.update();
         }
     }
 
@@ -94,7 +94,7 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public void updateWithin(long nanos) {
+    public void scheduleUpdateWithin(long nanos) {
         updateAt = Math.min(updateAt, millis + Math.ceilDiv(nanos, 1_000_000));
     }
 
@@ -110,13 +110,13 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherMember(boolean thatTakes) {
+    public boolean hasOtherRosterMember(boolean thatTakes) {
         return hasStandby && (standbyTakesShards || !thatTakes);
     }
 
     @Override
-    public boolean hasHealthyMember(Duration minAge) {
-        return hasOtherMember(true);
+    public boolean hasHealthyRosterMember(Duration minAge) {
+        return hasOtherRosterMember(true);
     }
 
     @Override
@@ -125,7 +125,7 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public void standDown(Duration time) {
+    public void leaveRosterFor(Duration time) {
         roster.resign(time.toMillis());
     }
 
@@ -140,7 +140,7 @@ final class ModelLock implements WorkerHost {
         history = report.history();
         demand = report.demand();
         isCrashLooping = report.isCrashLooping();
-        if (report.haveGone() && !roster.hasResigned()) {
+        if (report.areAllWorkersGone() && !roster.hasResigned()) {
             roster.resign(0);
         }
     }

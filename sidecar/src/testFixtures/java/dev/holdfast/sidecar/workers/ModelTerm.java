@@ -17,7 +17,7 @@ final class ModelTerm implements ActiveTerm {
     boolean mayBeProlonged;
     boolean hasLockDelay;
 
-    /** Whether {@link Workers} has begun the hand-over. */
+    /** Whether {@link WorkerCoordinator} has begun the hand-over. */
     boolean isGivenUp;
 
     boolean isOver;

@@ -58,7 +58,7 @@ final class ModelWorker {
     }
 
     boolean wantsMore() {
-        return !isEnding && (pod.kind == Workers.Kind.SHARDS || work.isEmpty());
+        return !isEnding && (pod.kind == WorkerCoordinator.LockKind.SHARDS || work.isEmpty());
     }
 
     void onClosedBySidecar() {
@@ -67,7 +67,7 @@ final class ModelWorker {
     }
 
     /** @param sidecar empty while it restarts */
-    void step(Optional<Workers> sidecar) {
+    void step(Optional<WorkerCoordinator> sidecar) {
         hasMissedPoll |= isFrozen || sidecar.isEmpty();
         wasUnconnected |= isFrozen && !isConnected;
         if (!isFrozen && !hasEnded && !crashes()) {
@@ -109,7 +109,7 @@ final class ModelWorker {
         }
     }
 
-    private void call(Workers sidecar) {
+    private void call(WorkerCoordinator sidecar) {
         if (!isConnected && connectAt <= lock.millis) {
             appear();
             isConnected = true;
@@ -123,7 +123,7 @@ final class ModelWorker {
             }
         }
         if (isEnding && work.isEmpty()) {
-            if (pod.kind == Workers.Kind.SHARDS && sidecar.leave(id)) {
+            if (pod.kind == WorkerCoordinator.LockKind.SHARDS && sidecar.removeShardWorker(id)) {
                 lock.roster.resign(0);
             }
             pod.end(this);
@@ -136,7 +136,7 @@ final class ModelWorker {
         firstSeenAt = firstSeenAt < 0 ? pod.nextSequenceNumber() : firstSeenAt;
     }
 
-    private void resign(Workers sidecar, ModelTerm term) {
+    private void resign(WorkerCoordinator sidecar, ModelTerm term) {
         appear();
         pod.onStopped(this, term);
         if (sidecar.resign(id, term.isOver ? Optional.empty() : Optional.of(term)) && !term.isOver) {
@@ -145,24 +145,24 @@ final class ModelWorker {
         pollAt = lock.millis;
     }
 
-    private void poll(Workers sidecar) {
+    private void poll(WorkerCoordinator sidecar) {
         appear();
         wakeUps = lock.wakeUps;
         Set<Long> tokens = work.keySet().stream().map(ModelTerm::fencingToken).collect(Collectors.toSet());
-        Workers.Response response = pod.poll(this, sidecar, new Workers.Poll(id, tokens, wantsMore(), pod.runsOnce));
-        boolean waitsToJoin = pod.kind == Workers.Kind.SHARDS && lock.roster.hasResigned();
+        WorkerCoordinator.PollResponse response = pod.poll(this, sidecar, new WorkerCoordinator.PollRequest(id, tokens, wantsMore(), pod.runsOnce));
+        boolean waitsToJoin = pod.kind == WorkerCoordinator.LockKind.SHARDS && lock.roster.hasResigned();
         pollAt = lock.millis + Math.min(response.pollAfter().toMillis(), waitsToJoin ? 500 : NOT_YET);
         work.forEach((term, it) -> {
-            if (it.validUntil != 0 && !response.validity().containsKey(term)) {
+            if (it.validUntil != 0 && !response.validityByTerm().containsKey(term)) {
                 lose(term, it);
             }
         });
         hasMissedPoll = false;
         boolean hasNews = false;
         for (ModelTerm term : List.copyOf(lock.held)) {
-            if (response.validity().containsKey(term)) {
+            if (response.validityByTerm().containsKey(term)) {
                 Work it = work.computeIfAbsent(term, _ -> new Work());
-                it.validUntil = lock.millis + response.validity().get(term).toMillis();
+                it.validUntil = lock.millis + response.validityByTerm().get(term).toMillis();
                 if (term.isHandingOver()) {
                     stop(it);
                     hasNews |= !tokens.contains(term.token);

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.workers;
 
 import dev.holdfast.sidecar.workers.WorkerReport.History;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
-import dev.holdfast.sidecar.workers.Workers.Close;
-import dev.holdfast.sidecar.workers.Workers.Kind;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -17,14 +17,14 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One random schedule for the real {@link Workers} of one pod, with models of its lock, its workers and the other pods. The seed
+ * One random schedule for the real {@link WorkerCoordinator} of one pod, with models of its lock, its workers and the other pods. The seed
  * decides everything. Times are in milliseconds.
  */
 final class WorkerSimulation {
 
     private static final int FAULT_COUNT = 25;
 
-    final Kind kind;
+    final LockKind kind;
     final Random random;
     final ModelLock lock;
 
@@ -40,7 +40,7 @@ final class WorkerSimulation {
     private final List<Shard> shards;
     private final List<ModelWorker> workers = new ArrayList<>();
     private final List<String> eventLog = new ArrayList<>();
-    private Optional<Workers> sidecar;
+    private Optional<WorkerCoordinator> sidecar;
     private long restartsAt;
     private long lastFaultAt;
     private long sequenceNumber;
@@ -86,7 +86,7 @@ final class WorkerSimulation {
         }
     }
 
-    WorkerSimulation(Kind kind, long seed, WorkersFault fault) {
+    WorkerSimulation(LockKind kind, long seed, WorkersFault fault) {
         this.kind = kind;
         this.seed = seed;
         this.fault = fault;
@@ -94,8 +94,8 @@ final class WorkerSimulation {
         this.random = new Random(new SplittableRandom(seed).nextLong());
         this.lock = new ModelLock(pick(List.of(2_000, 10_000, 10_000, 30_000, 60_000)), pick(List.of(0, 1_500)));
         this.hasCallerWithoutId = random.nextBoolean();
-        this.runsOnce = kind == Kind.LEADER && random.nextInt(4) == 0;
-        this.shards = IntStream.range(0, kind == Kind.SHARDS ? 3 : 1)
+        this.runsOnce = kind == LockKind.LEADER && random.nextInt(4) == 0;
+        this.shards = IntStream.range(0, kind == LockKind.SHARDS ? 3 : 1)
                 .mapToObj(Shard::new)
                 .toList();
         this.sidecar = Optional.of(fault.createWithFault(kind, lock, History.NONE));
@@ -199,7 +199,7 @@ final class WorkerSimulation {
             if (shard.worker == worker && worker.isConnected) {
                 shard.closedAt = moment;
                 shard.hasClosed = true;
-                shard.isRepeatedCrash = kind != Kind.WHEN_HELD && lock.millis < crashForgottenAt;
+                shard.isRepeatedCrash = kind != LockKind.WHEN_HELD && lock.millis < crashForgottenAt;
             }
         }
         if (worker.isConnected && lock.held.stream().anyMatch(term -> term.worker.equals(worker.id))) {
@@ -213,12 +213,12 @@ final class WorkerSimulation {
     private void disconnect(ModelWorker worker, boolean isByWorker) {
         if (worker.isConnected) {
             worker.onClosedBySidecar();
-            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker ? Close.BY_WORKER : Close.BY_SIDECAR);
+            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker ? DisconnectCause.BY_WORKER : DisconnectCause.BY_SIDECAR);
         }
     }
 
     private void killSidecar() {
-        boolean isUpgrade = kind != Kind.WHEN_HELD && random.nextInt(3) == 0;
+        boolean isUpgrade = kind != LockKind.WHEN_HELD && random.nextInt(3) == 0;
         log(isUpgrade ? "the sidecar restarts, and has saved no worker" : "the sidecar restarts");
         sidecar = Optional.empty();
         restartsAt = lock.millis + random.nextLong(lock.lease / 2);
@@ -272,9 +272,9 @@ final class WorkerSimulation {
     private void elect(Shard shard) {
         ModelTerm term = shard.term;
         boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
-        boolean campaigns = kind != Kind.SHARDS || lock.roster.acceptsShards();
+        boolean campaigns = kind != LockKind.SHARDS || lock.roster.acceptsShards();
         if (term != null) {
-            if (kind == Kind.SHARDS && !lock.roster.isMember() && !term.isHandingOver()) {
+            if (kind == LockKind.SHARDS && !lock.roster.isMember() && !term.isHandingOver()) {
                 handOver(term, lock.roster.hasResigned());
             }
             if (term.isHandingOver() && term.handOverEnd() <= lock.millis) {
@@ -282,7 +282,7 @@ final class WorkerSimulation {
             }
         } else if (lock.millis >= Math.max(shard.freeAt, shard.elsewhereUntil)) {
             // Shards know no priority, so each member gets its part of those that other pods have.
-            boolean comesLast = kind == Kind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
+            boolean comesLast = kind == LockKind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
             shard.wasElsewhere = lock.hasStandby && (!campaigns || comesLast || random.nextBoolean());
             if (shard.wasElsewhere) {
                 requireFree(shard, "another pod");
@@ -311,20 +311,20 @@ final class WorkerSimulation {
         }
     }
 
-    private void requestWithoutId(Workers running) {
+    private void requestWithoutId(WorkerCoordinator running) {
         if (hasCallerWithoutId && random.nextInt(8) == 0) {
-            lock.roster.onRequest(running.takesShards());
-            running.onClaim().run();
+            lock.roster.onRequest(running.acceptsShards());
+            running.beginAnonymousRequest().run();
             // A worker that had no connection is forgotten only when it is silent.
             worksWithoutId |= runsOnce
                     && lock.millis > lastWorkerAt + 6_000
                     && lock.held.stream().allMatch(term -> term.worker.isEmpty());
             for (ModelTerm term : lock.held) {
-                Optional<Duration> limit = running.limitWithoutId(term);
+                Optional<Duration> limit = running.anonymousValidityLimit(term);
                 require(limit.isEmpty() || !term.worker.isEmpty(), WorkerRule.PROTOCOL, () -> term + " has a limit");
                 long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.MAX_VALIDITY_MILLIS))
                         .toMillis();
-                if (term.worker.isEmpty() && !(kind == Kind.SHARDS && hasHadWorkers)) {
+                if (term.worker.isEmpty() && !(kind == LockKind.SHARDS && hasHadWorkers)) {
                     // The sidecar cannot know that this caller does not work.
                     Shard shard = shards.get(term.shard);
                     shard.servedAt = Math.max(shard.servedAt, lock.millis + validFor);
@@ -333,25 +333,25 @@ final class WorkerSimulation {
         }
     }
 
-    Workers.Response poll(ModelWorker worker, Workers running, Workers.Poll poll) {
+    WorkerCoordinator.PollResponse poll(ModelWorker worker, WorkerCoordinator running, WorkerCoordinator.PollRequest pollRequest) {
         List<ModelTerm> orphans = lock.held.stream()
-                .filter(term -> poll.wantsMore() && !term.isHandingOver() && isOrphanFor(term, worker))
+                .filter(term -> pollRequest.wantsNewTerm() && !term.isHandingOver() && isOrphanFor(term, worker))
                 .toList();
-        isPolling = poll.wantsMore();
+        isPolling = pollRequest.wantsNewTerm();
         hasHadWorkers = true;
-        lock.roster.onRequest(running.takesShards());
-        Workers.Response response = running.poll(poll);
+        lock.roster.onRequest(running.acceptsShards());
+        WorkerCoordinator.PollResponse response = running.poll(pollRequest);
         isPolling = false;
         long pollAfter = response.pollAfter().toMillis();
         require(pollAfter > 0 && pollAfter <= 3_400, WorkerRule.PROTOCOL, () -> "poll after " + pollAfter);
-        require(!poll.wantsMore() || lock.status == Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
+        require(!pollRequest.wantsNewTerm() || lock.status == Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
         for (ModelTerm term : lock.held) {
-            Duration validFor = response.validity().get(term);
+            Duration validFor = response.validityByTerm().get(term);
             if (validFor != null) {
                 onValidity(worker, term, validFor.toMillis());
             } else {
                 // A shard whose validity has just ended is released.
-                boolean isDue = orphans.contains(term) && !(kind == Kind.SHARDS && term.isGivenUp);
+                boolean isDue = orphans.contains(term) && !(kind == LockKind.SHARDS && term.isGivenUp);
                 require(!isDue, WorkerRule.CONTINUES_AFTER_CRASH, () -> worker.id + " lacks " + term);
             }
         }
@@ -376,7 +376,7 @@ final class WorkerSimulation {
         requireFree(shard, worker.id);
         if (before != null && before != worker && !(shard.token == term.token && mayReplace(shard, worker))) {
             require(
-                    kind == Kind.WHEN_HELD || shard.token != term.token,
+                    kind == LockKind.WHEN_HELD || shard.token != term.token,
                     WorkerRule.NEW_TOKEN,
                     () -> worker.id + " has the token of " + before.id);
             require(
@@ -408,12 +408,12 @@ final class WorkerSimulation {
 
     private void onGivenUp(ModelTerm term) {
         log(term + " is given up");
-        boolean isWanted = kind == Kind.SHARDS || (kind == Kind.LEADER && (isPolling || lock.hasStandby));
+        boolean isWanted = kind == LockKind.SHARDS || (kind == LockKind.LEADER && (isPolling || lock.hasStandby));
         require(isWanted && !worksWithoutId, WorkerRule.KEEPS_LOCK, term::toString);
         Shard shard = shards.get(term.shard);
         boolean isReliedOn = workers.stream().anyMatch(worker -> worker.reliesOn(shard.number));
         boolean givesWay =
-                kind == Kind.SHARDS && lock.hasStandby && lock.millis < crashForgottenAt && term.mayBeProlonged;
+                kind == LockKind.SHARDS && lock.hasStandby && lock.millis < crashForgottenAt && term.mayBeProlonged;
         require(!isReliedOn || givesWay, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
     }
 
@@ -433,10 +433,10 @@ final class WorkerSimulation {
 
     private void checkProgress(Shard shard) {
         boolean isNewAgain = runsOnce && hasCallerWithoutId && lock.status == Status.UNUSED;
-        boolean mayLeave = lock.hasStandby && kind != Kind.WHEN_HELD && hasHadWorkers && !isNewAgain;
+        boolean mayLeave = lock.hasStandby && kind != LockKind.WHEN_HELD && hasHadWorkers && !isNewAgain;
         boolean isWanted = mayLeave || workers.stream().anyMatch(it -> isHealthy(it) && it.wantsMore());
         // A pod that has resigned joins again only when its last shard has gone, which takes 30 seconds at most.
-        boolean isStopping = kind == Kind.SHARDS
+        boolean isStopping = kind == LockKind.SHARDS
                 && !lock.hasStandby
                 && lock.roster.hasResigned()
                 && lock.held.stream().anyMatch(term -> term.isHandingOver() && term.validUntil > lock.millis);
@@ -447,7 +447,7 @@ final class WorkerSimulation {
             shard.servedAt = Math.max(shard.servedAt, lock.millis);
         }
         // A second crash follows the first, and the validity of a reader follows the lease of a silent worker.
-        boolean hasTwoSteps = isCrashLooping || (kind == Kind.SHARDS && hasCallerWithoutId);
+        boolean hasTwoSteps = isCrashLooping || (kind == LockKind.SHARDS && hasCallerWithoutId);
         require(
                 lock.millis <= Math.max(shard.servedAt, lastFaultAt) + failover() + (hasTwoSteps ? 15_000 : 0),
                 WorkerRule.SOMEBODY_WORKS,

@@ -1,13 +1,13 @@
 package dev.holdfast.sidecar.workers;
 
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.sidecar.workers.Assignment.Phase;
-import dev.holdfast.sidecar.workers.Workers.Kind;
+import dev.holdfast.sidecar.workers.TermAssignment.Phase;
+import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 
-/** A bug that a mutation test injects into the real {@link Workers}, by replacing one of its rules. */
+/** A bug that a mutation test injects into the real {@link WorkerCoordinator}, by replacing one of its rules. */
 enum WorkersFault {
     NONE,
     SHARES_A_TERM,
@@ -30,58 +30,58 @@ enum WorkersFault {
     FORGETS_EACH_WORKER,
     PROTECTS_ONLY_THE_VALIDITY;
 
-    Workers createWithFault(Kind kind, WorkerHost host, WorkerReport.History saved) {
+    WorkerCoordinator createWithFault(LockKind kind, WorkerHost host, WorkerReport.History saved) {
         return this == NONE
-                ? new Workers(kind, host, saved)
-                : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? Kind.LEADER : kind, host, saved);
+                ? new WorkerCoordinator(kind, host, saved)
+                : new Faulty(this, this == TREATS_WHEN_HELD_AS_LEADER ? LockKind.LEADER : kind, host, saved);
     }
 
-    private static final class Faulty extends Workers {
+    private static final class Faulty extends WorkerCoordinator {
         private final WorkersFault fault;
 
-        Faulty(WorkersFault fault, Kind kind, WorkerHost host, WorkerReport.History saved) {
+        Faulty(WorkersFault fault, LockKind kind, WorkerHost host, WorkerReport.History saved) {
             super(kind, host, saved);
             this.fault = fault;
         }
 
         @Override
-        boolean mayHave(Assignment it, Poll poll, long workerNumber) {
+        boolean mayGrantValidity(TermAssignment it, PollRequest pollRequest, long workerNumber) {
             return switch (fault) {
-                case SHARES_A_TERM -> it.phase == Phase.ASSIGNED || super.mayHave(it, poll, workerNumber);
+                case SHARES_A_TERM -> it.phase == Phase.ASSIGNED || super.mayGrantValidity(it, pollRequest, workerNumber);
                 case GIVES_A_RESUMED_TERM_TO_ANYONE ->
-                    it.phase == Phase.UNKNOWN || super.mayHave(it, poll, workerNumber);
-                case LETS_A_STANDBY_CONTINUE -> super.mayHave(it, poll, Assignment.NEVER);
-                case LETS_NOBODY_CONTINUE -> super.mayHave(it, poll, 0);
-                default -> super.mayHave(it, poll, workerNumber);
+                    it.phase == Phase.WORKER_UNKNOWN || super.mayGrantValidity(it, pollRequest, workerNumber);
+                case LETS_A_STANDBY_CONTINUE -> super.mayGrantValidity(it, pollRequest, TermAssignment.NEVER);
+                case LETS_NOBODY_CONTINUE -> super.mayGrantValidity(it, pollRequest, 0);
+                default -> super.mayGrantValidity(it, pollRequest, workerNumber);
             };
         }
 
         @Override
-        public void onDisconnected(String id, Close close) {
-            super.onDisconnected(id, fault == TRUSTS_EACH_CLOSE ? Close.BY_WORKER : close);
+        public void onDisconnected(String id, DisconnectCause disconnectCause) {
+            super.onDisconnected(id, fault == TRUSTS_EACH_CLOSE ? DisconnectCause.BY_WORKER : disconnectCause);
         }
 
         @Override
-        boolean isCrash(Assignment it, Close close) {
-            return fault != COUNTS_NO_CRASH && super.isCrash(it, close);
+        boolean isCrash(TermAssignment it, DisconnectCause disconnectCause) {
+            return fault != COUNTS_NO_CRASH && super.isCrash(it, disconnectCause);
         }
 
         @Override
-        void offer(Assignment it) {
+        void offerToOtherPods(TermAssignment it) {
             if (fault != KEEPS_SHARDS_WITHOUT_A_WORKER) {
-                super.offer(it);
+                super.offerToOtherPods(it);
             }
         }
 
         @Override
-        boolean isDone() {
-            return fault != NEVER_FORGETS_A_WORKER && (fault == FORGETS_EACH_WORKER || super.isDone());
+        boolean haveAllOneShotWorkersExited() {
+            return fault != NEVER_FORGETS_A_WORKER && (fault == FORGETS_EACH_WORKER || super.haveAllOneShotWorkersExited());
         }
 
         @Override
-        void keep(Assignment it) {
+        void reserveForWorker(TermAssignment it) {
             if (fault != PROTECTS_ONLY_THE_VALIDITY) {
-                super.keep(it);
+                super.reserveForWorker(it);
             }
         }
 
@@ -91,45 +91,45 @@ enum WorkersFault {
         }
 
         @Override
-        void expire(Assignment it) {
+        void expire(TermAssignment it) {
             if (fault != NEVER_EXPIRES) {
                 super.expire(it);
             }
         }
 
         @Override
-        void end(Assignment it) {
+        void handOverTerm(TermAssignment it) {
             if (fault == SKIPS_LOCK_DELAY) {
                 it.term.handOver(false);
                 it.term.stopProlonging();
             }
-            super.end(it);
+            super.handOverTerm(it);
         }
 
         @Override
-        long untilDelayIsOver(Assignment it) {
-            return fault == SKIPS_LOCK_DELAY_WITH_THE_SAME_TOKEN ? 0 : super.untilDelayIsOver(it);
+        long remainingLockDelayNanos(TermAssignment it) {
+            return fault == SKIPS_LOCK_DELAY_WITH_THE_SAME_TOKEN ? 0 : super.remainingLockDelayNanos(it);
         }
 
         @Override
-        void onStandbyCheck(Assignment it, boolean isWaiting) {
+        void onStandbyCheck(TermAssignment it, boolean isWaiting) {
             super.onStandbyCheck(it, isWaiting || fault == LEAVES_WITHOUT_A_STANDBY);
         }
 
         @Override
-        boolean isAbsent() {
-            return fault != IS_NEVER_ABSENT && super.isAbsent();
+        boolean hasNoAvailableWorker() {
+            return fault != IS_NEVER_ABSENT && super.hasNoAvailableWorker();
         }
 
         @Override
-        public Optional<Duration> limitWithoutId(ActiveTerm term) {
-            return fault == LETS_A_HEALTH_CHECK_EXTEND ? Optional.empty() : super.limitWithoutId(term);
+        public Optional<Duration> anonymousValidityLimit(ActiveTerm term) {
+            return fault == LETS_A_HEALTH_CHECK_EXTEND ? Optional.empty() : super.anonymousValidityLimit(term);
         }
 
         @Override
-        Duration grant(Assignment it, Poll poll) {
-            return super.grant(
-                    it, fault == NEVER_PROLONGS ? new Poll(poll.worker(), Set.of(), false, poll.runsOnce()) : poll);
+        Duration grantValidity(TermAssignment it, PollRequest pollRequest) {
+            return super.grantValidity(
+                    it, fault == NEVER_PROLONGS ? new PollRequest(pollRequest.workerId(), Set.of(), false, pollRequest.runsOnce()) : pollRequest);
         }
     }
 }

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.workers;
 import dev.holdfast.redlock.election.ActiveTerm;
 
 /**
- * The state of one term with respect to its worker. Only {@link Workers} and its {@link AssignmentPolicy} change it.
+ * The state of one term with respect to its worker. Only {@link WorkerCoordinator} and its {@link AssignmentPolicy} change it.
  * All times are nanoseconds on the clock of {@link WorkerHost#now}. The phase changes as follows:
  *
  * <pre>
@@ -24,27 +24,27 @@ import dev.holdfast.redlock.election.ActiveTerm;
  * any                    the worker resigns                                   ENDED
  * </pre>
  */
-final class Assignment {
+final class TermAssignment {
 
     /** Marks a time or a sequence number as not set. It is greater than every real value. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** The value of {@link #closedAfter} in a crash loop, where no new worker may continue the term. */
-    static final long ALL = NEVER - 1;
+    /** The value of {@link #lastWorkerSequenceAtDisconnect} in a crash loop, where no new worker may continue the term. */
+    static final long NO_REPLACEMENT = NEVER - 1;
 
     enum Phase {
         /** The term has not been assigned to any worker yet. */
-        VACANT,
+        UNASSIGNED,
         /**
          * The term was resumed from a previous sidecar process, which may have granted validity but saved no worker id.
          */
-        UNKNOWN,
+        WORKER_UNKNOWN,
         /** A worker has the term, and its validity has not ended. */
         ASSIGNED,
         /**
          * The worker's validity has ended, but the term stays reserved because the worker may be in a blocking step.
          */
-        SILENT,
+        UNRESPONSIVE,
         /** The worker has lost the term. The pod keeps the term until another worker or pod wants the lock. */
         EXPIRED,
         /** The term is being handed over or released, and no worker can get it. */
@@ -52,34 +52,34 @@ final class Assignment {
     }
 
     final ActiveTerm term;
-    Phase phase = Phase.VACANT;
-    long validUntil;
+    Phase phase = Phase.UNASSIGNED;
+    long validUntilNanos;
 
     /** When the term's reservation for its worker ends: one lease after its last poll, or when its work stopped. */
-    long keptUntil;
+    long reservedUntilNanos;
 
-    long assignedAt;
+    long assignedAtNanos;
 
     /** When the worker's next poll is due. After that, the worker is overdue. */
-    long dueAt = NEVER;
+    long pollDueAtNanos = NEVER;
 
     /**
      * The newest worker's sequence number at the time when this term's worker disconnected; {@link #NEVER} if it has
      * not. Only a worker with a higher number may continue the term as its replacement.
      */
-    long closedAfter = NEVER;
+    long lastWorkerSequenceAtDisconnect = NEVER;
 
     /**
      * When the hand-over would end if it were not extended for a stopping worker; {@link #NEVER} before a hand-over.
      */
-    long handOverEnd = NEVER;
+    long unextendedHandOverEndNanos = NEVER;
 
-    long nextStandbyCheck;
+    long nextStandbyCheckNanos;
 
     /** Whether the term has no worker, and the last check found no other pod that could take over. */
     boolean hasNoStandby;
 
-    Assignment(ActiveTerm term) {
+    TermAssignment(ActiveTerm term) {
         this.term = term;
     }
 
@@ -88,25 +88,25 @@ final class Assignment {
     }
 
     /** Whether the term has a worker that has not disconnected, and no hand-over has begun. */
-    boolean isKept() {
-        return hasWorker() && closedAfter == NEVER && !term.isHandingOver();
+    boolean hasActiveWorker() {
+        return hasWorker() && lastWorkerSequenceAtDisconnect == NEVER && !term.isHandingOver();
     }
 
     boolean hasWorker() {
-        return isValid() || phase == Phase.SILENT;
+        return hasValidity() || phase == Phase.UNRESPONSIVE;
     }
 
-    long expiresAt() {
-        return Math.max(validUntil, keptUntil);
+    long expiresAtNanos() {
+        return Math.max(validUntilNanos, reservedUntilNanos);
     }
 
-    void stopKeeping(long now) {
-        keptUntil = Math.min(keptUntil, now);
+    void endReservation(long now) {
+        reservedUntilNanos = Math.min(reservedUntilNanos, now);
         term.cancelWorkerReservation();
     }
 
     /** Whether a worker may still have validity for this term. */
-    boolean isValid() {
-        return phase == Phase.ASSIGNED || phase == Phase.UNKNOWN;
+    boolean hasValidity() {
+        return phase == Phase.ASSIGNED || phase == Phase.WORKER_UNKNOWN;
     }
 }

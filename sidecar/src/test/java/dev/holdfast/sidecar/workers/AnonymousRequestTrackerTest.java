@@ -8,11 +8,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class CallersWithoutIdTest {
+class AnonymousRequestTrackerTest {
 
     private static final long SECOND = 1_000_000_000;
 
-    private final CallersWithoutId callers = new CallersWithoutId();
+    private final AnonymousRequestTracker callers = new AnonymousRequestTracker();
 
     @ParameterizedTest
     @CsvSource({
@@ -26,8 +26,8 @@ class CallersWithoutIdTest {
     })
     void onlyRepeatedRequestsShowThatTheApplicationWaits(String requests, int now, Demand expected) {
         for (String second : requests.split(" ", -1)) {
-            callers.onBegin(Long.parseLong(second) * SECOND);
-            callers.onEnd(Long.parseLong(second) * SECOND);
+            callers.onRequestStart(Long.parseLong(second) * SECOND);
+            callers.onRequestEnd(Long.parseLong(second) * SECOND);
         }
 
         assertThat(callers.demand(now * SECOND)).isEqualTo(expected);
@@ -36,11 +36,11 @@ class CallersWithoutIdTest {
     @Test
     void openRequestKeepsAsking() {
         assertThat(callers.demand(0)).isEqualTo(Demand.NONE);
-        callers.onBegin(0);
+        callers.onRequestStart(0);
 
         assertThat(callers.demand(9 * SECOND)).isEqualTo(Demand.OCCASIONAL);
         assertThat(callers.demand(10 * SECOND)).isEqualTo(Demand.STEADY);
-        callers.onEnd(500 * SECOND);
+        callers.onRequestEnd(500 * SECOND);
         assertThat(callers.demand(501 * SECOND)).isEqualTo(Demand.STEADY);
     }
 
@@ -50,15 +50,15 @@ class CallersWithoutIdTest {
         int open = 0;
         for (long now = 0; now < 100_000 * SECOND; now += SECOND) {
             if (random.nextInt(30) == 0) {
-                callers.onBegin(now);
+                callers.onRequestStart(now);
                 open++;
             } else if (open > 0 && random.nextInt(5) == 0) {
-                callers.onEnd(now);
+                callers.onRequestEnd(now);
                 open--;
             }
 
             assertThat(callers.demand(now + SECOND) != callers.demand(now))
-                    .isEqualTo(callers.nextChange(now) == now + SECOND);
+                    .isEqualTo(callers.nextDemandChangeNanos(now) == now + SECOND);
         }
     }
 }

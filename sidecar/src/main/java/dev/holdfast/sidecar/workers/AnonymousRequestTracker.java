@@ -1,0 +1,79 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.sidecar.workers.WorkerReport.Demand;
+import java.time.Duration;
+
+/**
+ * Tracks the requests for a Leader lock that carry no worker id, to distinguish an application that waits for the lock
+ * over plain HTTP from a person who tries curl. Times are in nanoseconds.
+ */
+final class AnonymousRequestTracker {
+
+    /**
+     * Demand is steady once one request has been open this long, or {@link #MIN_REQUESTS_FOR_STEADY_DEMAND} requests span this time.
+     */
+    private static final long STEADY_DEMAND_THRESHOLD_NANOS = Duration.ofSeconds(10).toNanos();
+
+    private static final int MIN_REQUESTS_FOR_STEADY_DEMAND = 3;
+
+    /** A gap this long between requests ends steady demand. It allows for a script that polls once a minute. */
+    private static final long MAX_REQUEST_GAP_NANOS = Duration.ofSeconds(70).toNanos();
+
+    private boolean hasSeenRequest;
+    private int openRequests;
+
+    // These fields describe the current series of requests, which began after the last long gap.
+    private int requestsInSeries;
+    private long seriesStartNanos;
+    private long lastRequestEndNanos;
+    private long openSinceNanos;
+    private boolean isDemandSteady;
+
+    /**
+     * Records that the lock was requested before a restart. The previous sidecar process granted validity, so the
+     * application may be working under the lock.
+     */
+    void assumeEarlierRequest() {
+        hasSeenRequest = true;
+    }
+
+    /** Records the start of a request. A long poll or an event stream counts as demand until {@link #onRequestEnd}. */
+    void onRequestStart(long now) {
+        if (requestsInSeries == 0 || hasSeriesEnded(now)) {
+            requestsInSeries = 0;
+            seriesStartNanos = now;
+            isDemandSteady = false;
+        }
+        hasSeenRequest = true;
+        requestsInSeries = Math.min(requestsInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
+        isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND && now - seriesStartNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+        if (openRequests++ == 0) {
+            openSinceNanos = now;
+        }
+    }
+
+    void onRequestEnd(long now) {
+        isDemandSteady = demand(now) == Demand.STEADY;
+        openRequests--;
+        lastRequestEndNanos = now;
+    }
+
+    Demand demand(long now) {
+        boolean keepsAsking = isDemandSteady ? !hasSeriesEnded(now) : openRequests > 0 && now - openSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+        return keepsAsking ? Demand.STEADY : hasSeenRequest ? Demand.OCCASIONAL : Demand.NONE;
+    }
+
+    /**
+     * The time at which the demand will change if no request starts or ends; {@link TermAssignment#NEVER} if it will not.
+     */
+    long nextDemandChangeNanos(long now) {
+        if (demand(now) == Demand.STEADY) {
+            return openRequests > 0 ? TermAssignment.NEVER : lastRequestEndNanos + MAX_REQUEST_GAP_NANOS;
+        }
+        return openRequests > 0 ? openSinceNanos + STEADY_DEMAND_THRESHOLD_NANOS : TermAssignment.NEVER;
+    }
+
+    private boolean hasSeriesEnded(long now) {
+        return openRequests == 0 && now - lastRequestEndNanos >= MAX_REQUEST_GAP_NANOS;
+    }
+}

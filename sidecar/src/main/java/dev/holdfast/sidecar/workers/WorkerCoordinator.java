@@ -1,0 +1,653 @@
+package dev.holdfast.sidecar.workers;
+
+import static dev.holdfast.sidecar.workers.TermAssignment.NEVER;
+
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.sidecar.workers.TermAssignment.Phase;
+import dev.holdfast.sidecar.workers.WorkerReport.Demand;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * Assigns each term of one lock to one worker in this pod, and hands over the terms that have no worker.
+ *
+ * <p><b>Problem.</b> The Redis nodes grant a lock to a pod, but a pod may run several processes, and each can crash or
+ * freeze while the sidecar keeps renewing the lease. Only one of them may work under a term, and a pod in which nobody
+ * works should not keep the lock from other pods.
+ *
+ * <p><b>Model.</b> A worker is one call of a client's {@code lead} or {@code runShards}. It sends its id with each
+ * poll, and keeps one connection open. Only polls prove that it is alive, because a frozen process keeps its
+ * connections. When the worker's side closes the connection, its work has ended. Each term (one per shard in a Shards
+ * lock) has an {@link TermAssignment}, which lists the phases and their transitions. {@link AssignmentPolicy} has the rules
+ * that differ between the {@linkplain LockKind kinds of lock}. A request without a worker id is called anonymous, and is
+ * never assigned a term.
+ *
+ * <p><b>Life of a term.</b>
+ *
+ * <ol>
+ *   <li>A term begins, and the connected workers are told to poll. The first that wants a term gets it.
+ *   <li>Each of its polls extends its validity, and reserves the term for it for one lease duration, because a step of
+ *       its work may block for longer than the validity.
+ *   <li>If the worker crashes, a worker that appears afterwards may continue with the same fencing token. After a
+ *       second crash within ten minutes it may not, except with {@code WhenHeld}.
+ *   <li>If the worker stops polling, the term expires once both validity and reservation have run out. The policy then
+ *       hands it over, or lets a worker of this pod continue it.
+ *   <li>If the worker resigns, the caller of {@link #resign} releases the term.
+ * </ol>
+ *
+ * <p><b>Invariants.</b> At most one worker works under a term, because the term passes to another worker only after the
+ * previous one has closed its connection or has expired. A worker gets validity only in the response to its own poll,
+ * so a frozen worker cannot block the lock for another lease. Exclusion between pods does not depend on this class: it
+ * ends terms only by a hand-over, which waits for all granted validity.
+ *
+ * <p><b>Threading.</b> This is a state machine without threads or I/O, and is not thread-safe. The sidecar calls it
+ * only on the event loop. All {@code long} times are nanoseconds on the clock of {@link WorkerHost#now}.
+ *
+ * <p><b>Not guaranteed.</b> Nothing here stops a worker that keeps working after its validity has ended. Anonymous
+ * callers are not excluded from each other or from the workers.
+ *
+ * <p>The class is not final, because its simulation overrides single rules to show that it would detect bugs in them.
+ */
+public class WorkerCoordinator {
+
+    /** The maximum number of workers per lock. It limits the memory used for callers that send a new id each time. */
+    public static final int MAX_WORKERS = 1000;
+
+    /** The longest delay that a worker is told to wait before its next poll. */
+    private static final long MAX_POLL_INTERVAL_NANOS = Duration.ofMillis(3400).toNanos();
+
+    /**
+     * How long a worker's poll may be overdue before the worker counts as unresponsive. A shard worker gets the same
+     * time to stop the round of a lost shard, and to start that of a new one.
+     */
+    static final long WORKER_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /** How often a pod without workers checks whether other pods could take its terms. */
+    private static final long STANDBY_CHECK_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+
+    /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
+    private static final long MIN_UPTIME_NANOS = Duration.ofSeconds(1).toNanos();
+
+    private final AssignmentPolicy policy;
+    private final WorkerHost host;
+    private final Map<String, Worker> workersById = new HashMap<>();
+    private final Map<ActiveTerm, TermAssignment> assignments = new LinkedHashMap<>();
+    private final CrashLoopDetector crashLoopDetector = new CrashLoopDetector();
+    private final AnonymousRequestTracker anonymousRequests = new AnonymousRequestTracker();
+    private final ShardBackOff backOff;
+
+    /** The sequence number of the newest worker. */
+    private long lastWorkerSequenceNumber;
+
+    private History history;
+
+    /** Whether holdfast-run has reported that its program failed at its last start. */
+    private boolean hasFailedToStart;
+
+    private WorkerReport lastReport = WorkerReport.INITIAL;
+
+    /** The kind of lock, which selects the {@link AssignmentPolicy}. */
+    public enum LockKind {
+        /** A Leader lock. A term that has lost its worker ends as soon as another worker or pod wants the lock. */
+        LEADER,
+        /**
+         * A Leader lock in a {@code WhenHeld} pod. A term that has lost its worker is continued by another worker of
+         * this pod, because the pod's containers would keep running without the lock.
+         */
+        WHEN_HELD,
+        /** A Shards lock. A term that has lost its worker ends at once. */
+        SHARDS
+    }
+
+    /** Why a worker's dedicated connection was closed. */
+    public enum DisconnectCause {
+        /** The sidecar closed the connection, so the worker may still be working. */
+        BY_SIDECAR,
+        /** The worker's side closed the connection, so its work has ended. If it had not resigned, it has crashed. */
+        BY_WORKER,
+        /** The worker's process announced a graceful exit before the connection closed. */
+        BY_EXIT
+    }
+
+    /**
+     * A worker's poll request.
+     *
+     * @param workerId the worker's id
+     * @param fencingTokens the fencing tokens of the terms under which the worker still works, even if it is stopping
+     * @param wantsNewTerm whether the worker would start another term
+     * @param runsOnce whether the worker is holdfast-run with {@code --once}
+     */
+    public record PollRequest(String workerId, Set<Long> fencingTokens, boolean wantsNewTerm, boolean runsOnce) {}
+
+    /**
+     * The response to a poll.
+     *
+     * @param validityByTerm the granted validity of each term that the worker has
+     * @param pollAfter the delay until the worker's next poll
+     */
+    public record PollResponse(Map<ActiveTerm, Duration> validityByTerm, Duration pollAfter) {}
+
+    /** The state of a worker that is connected or has polled recently. */
+    private static final class Worker {
+        /** The order in which this worker first appeared, counted from 1. */
+        final long sequenceNumber;
+
+        int openConnections;
+        long responsiveUntilNanos;
+        boolean wantsNewTerm;
+
+        /** Whether the worker has announced that it stops working on shards. */
+        boolean hasLeft;
+
+        /**
+         * Since when the worker's polls have listed a term that this pod no longer holds; {@code NEVER} if they do not.
+         */
+        long reportsStaleTermSinceNanos = NEVER;
+
+        Worker(long sequenceNumber) {
+            this.sequenceNumber = sequenceNumber;
+        }
+    }
+
+    /**
+     * Creates the state for one lock, including the terms that the sidecar has resumed. Call {@link #update} next.
+     *
+     * @param saved the worker history that the previous sidecar process of this pod has saved
+     */
+    public WorkerCoordinator(LockKind kind, WorkerHost host, History saved) {
+        this.host = host;
+        this.backOff = new ShardBackOff(host);
+        this.policy = AssignmentPolicy.of(kind, host, backOff);
+        this.history = saved;
+        for (ActiveTerm term : host.terms()) {
+            TermAssignment resumed = new TermAssignment(term);
+            resumed.validUntilNanos = deadlineAfter(term.promisedFor());
+            resumed.phase = Phase.WORKER_UNKNOWN;
+            if (!term.worker().isEmpty()) {
+                resumed.phase = Phase.ASSIGNED;
+                resumed.reservedUntilNanos = deadlineAfter(term.remainingWorkerReservation());
+                resumed.assignedAtNanos = host.now() - MIN_UPTIME_NANOS;
+                resumed.pollDueAtNanos = host.now();
+                history = saved == History.NONE ? History.LASTING : saved;
+            }
+            if (term.hasGrantedValidity()) {
+                anonymousRequests.assumeEarlierRequest();
+            }
+            assignments.put(term, resumed);
+        }
+    }
+
+    /** Whether a request with this worker id can be accepted without exceeding {@link #MAX_WORKERS}. */
+    public boolean isWithinWorkerLimit(String id) {
+        return workersById.size() < MAX_WORKERS
+                || workersById.containsKey(id)
+                || assignments.values().stream().anyMatch(each -> each.belongsTo(id));
+    }
+
+    /**
+     * Handles a worker's poll: assigns it the terms that it may have, and grants or extends their validity. Workers get
+     * validity in no other way, so a frozen worker gets no term.
+     */
+    public PollResponse poll(PollRequest pollRequest) {
+        for (TermAssignment each : assignments.values()) {
+            if (each.phase == Phase.UNRESPONSIVE && each.belongsTo(pollRequest.workerId()) && !isListedInPoll(each, pollRequest)) {
+                each.endReservation(host.now());
+            }
+        }
+        syncAssignments();
+        Worker worker = getOrCreateWorker(pollRequest.workerId());
+        setWantsNewTerm(pollRequest.workerId(), pollRequest.wantsNewTerm());
+        worker.hasLeft &= !pollRequest.wantsNewTerm();
+        boolean reportsStaleTerm = assignments.values().stream()
+                        .filter(each -> isListedInPoll(each, pollRequest))
+                        .count()
+                < pollRequest.fencingTokens().size();
+        worker.reportsStaleTermSinceNanos = reportsStaleTerm ? Math.min(worker.reportsStaleTermSinceNanos, host.now()) : NEVER;
+        long pollAfter = defaultPollIntervalNanos();
+        Map<ActiveTerm, Duration> validity = new HashMap<>();
+        for (TermAssignment each : assignments.values()) {
+            Duration validFor = mayGrantValidity(each, pollRequest, worker.sequenceNumber) ? grantValidity(each, pollRequest) : Duration.ZERO;
+            if (validFor.isPositive()) {
+                validity.put(each.term, validFor);
+                pollAfter = Math.min(pollAfter, nextPollDelayNanos(each, validFor));
+            } else if (each.phase == Phase.EXPIRED && pollRequest.wantsNewTerm()) {
+                pollAfter = Math.min(pollAfter, policy.onPollForExpiredTerm(this, each));
+            }
+        }
+        worker.responsiveUntilNanos = host.now() + pollAfter + WORKER_GRACE_PERIOD_NANOS;
+        history = pollRequest.runsOnce() && history != History.LASTING ? History.ONCE : History.LASTING;
+        update();
+        return new PollResponse(validity, Duration.ofNanos(pollAfter));
+    }
+
+    /** Whether the poll lists the term's fencing token, which means that the worker is working under that term. */
+    static boolean isListedInPoll(TermAssignment assignment, PollRequest pollRequest) {
+        return pollRequest.fencingTokens().contains(assignment.term.fencingToken());
+    }
+
+    /**
+     * The default poll interval in nanoseconds, which is slightly longer than the lease's renewal interval. It scales
+     * with the lease, so that a frozen standby is noticed in time even if the lease is short.
+     */
+    private long defaultPollIntervalNanos() {
+        return Math.min(MAX_POLL_INTERVAL_NANOS, host.leaseDuration().toNanos() / 100 * 34);
+    }
+
+    /** The delay in nanoseconds until a term's worker should poll again, normally just after the next renewal. */
+    private long nextPollDelayNanos(TermAssignment assignment, Duration validFor) {
+        long lease = host.leaseDuration().toNanos();
+        long margin = lease / 50;
+        // The margin gives the renewal time to finish. The minimum delay limits the poll rate when a renewal is
+        // overdue, or when the worker has many shards.
+        long afterRenewal = Math.max(assignment.pollDueAtNanos - host.now() + margin, lease / 10);
+        // Poll again before the validity ends, because a renewal may still succeed at the last moment.
+        return Math.min(afterRenewal, Math.max(validFor.toNanos() / 2, margin));
+    }
+
+    /** Whether the polling worker may be granted validity for this term. */
+    boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
+        boolean acceptsTerm = policy.acceptsNewTerm(this, pollRequest);
+        boolean isOwn = assignment.belongsTo(pollRequest.workerId());
+        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.lastWorkerSequenceAtDisconnect;
+        return switch (assignment.phase) {
+            case UNASSIGNED -> acceptsTerm;
+            case WORKER_UNKNOWN -> isListedInPoll(assignment, pollRequest);
+            case ASSIGNED -> isOwn ? policy.mayExtendValidity(this, assignment, pollRequest) : replacesCrashed;
+            case UNRESPONSIVE -> policy.mayContinueLapsedTerm(this, assignment, pollRequest);
+            case EXPIRED -> replacesCrashed || policy.mayContinueLapsedTerm(this, assignment, pollRequest);
+            case ENDED -> false;
+        };
+    }
+
+    /** Whether this worker has kept working under a term that has ended, for longer than {@link #WORKER_GRACE_PERIOD_NANOS}. */
+    boolean hasHungRound(String id) {
+        return hasHungRound(getOrCreateWorker(id));
+    }
+
+    private boolean hasHungRound(Worker worker) {
+        return host.now() - WORKER_GRACE_PERIOD_NANOS > worker.reportsStaleTermSinceNanos;
+    }
+
+    /** The nanoseconds until {@code lockDelay} has passed since the assignment expired; negative after that. */
+    long remainingLockDelayNanos(TermAssignment assignment) {
+        return assignment.expiresAtNanos() + host.lockDelay().toNanos() - host.now();
+    }
+
+    /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
+    Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
+        boolean isStopping = assignment.unextendedHandOverEndNanos != NEVER && isListedInPoll(assignment, pollRequest);
+        Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
+        if (validFor.isPositive()) {
+            assignment.assignedAtNanos = assignment.belongsTo(pollRequest.workerId()) ? assignment.assignedAtNanos : host.now();
+            assignment.term.assign(pollRequest.workerId());
+            reserveForWorker(assignment);
+            assignment.phase = Phase.ASSIGNED;
+            assignment.validUntilNanos = Math.max(assignment.validUntilNanos, deadlineAfter(validFor));
+            assignment.pollDueAtNanos = host.now() + Math.min(assignment.term.untilRenewal().toNanos(), MAX_POLL_INTERVAL_NANOS);
+            assignment.lastWorkerSequenceAtDisconnect = NEVER;
+            assignment.hasNoStandby = false;
+        }
+        return validFor;
+    }
+
+    /** Reserves the term for its worker for one lease duration from now. */
+    void reserveForWorker(TermAssignment assignment) {
+        assignment.term.reserveForWorker();
+        assignment.reservedUntilNanos = deadlineAfter(assignment.term.remainingWorkerReservation());
+    }
+
+    /**
+     * Records whether the program under holdfast-run failed at its last start, which each request of holdfast-run
+     * states. The next {@link #update} reports it.
+     */
+    public void recordSupervisorStartResult(boolean hasFailed) {
+        hasFailedToStart = hasFailed;
+    }
+
+    /**
+     * Records the start of a request for a Leader lock that has no worker id.
+     *
+     * @return the callback to run when the request ends
+     */
+    public Runnable beginAnonymousRequest() {
+        anonymousRequests.onRequestStart(host.now());
+        if (haveAllOneShotWorkersExited()) {
+            history = History.NONE;
+            update();
+        }
+        refreshDemand();
+        return () -> {
+            anonymousRequests.onRequestEnd(host.now());
+            refreshDemand();
+        };
+    }
+
+    /**
+     * Runs {@link #update} if anonymous requests have changed the demand, or else schedules it for the next change.
+     * Most requests change nothing, and so avoid the cost of an update.
+     */
+    private void refreshDemand() {
+        long now = host.now();
+        if (currentDemand(lastReport.status()) != lastReport.demand()) {
+            update();
+        } else if (anonymousRequests.nextDemandChangeNanos(now) != NEVER) {
+            host.scheduleUpdateWithin(anonymousRequests.nextDemandChangeNanos(now) - now);
+        }
+    }
+
+    /**
+     * The application's demand for the lock. Anonymous requests count only if the pod has no history of workers,
+     * because otherwise they may be health checks.
+     */
+    private Demand currentDemand(Status status) {
+        return switch (status) {
+            case UNUSED -> anonymousRequests.demand(host.now());
+            case PRESENT -> Demand.STEADY;
+            case LEAVING, ABSENT -> Demand.OCCASIONAL;
+        };
+    }
+
+    /** Whether all workers of this pod were holdfast-run with {@code --once}, have exited, and have no term. */
+    boolean haveAllOneShotWorkersExited() {
+        return history == History.ONCE
+                && workersById.isEmpty()
+                && assignments.keySet().stream().allMatch(term -> term.worker().isEmpty());
+    }
+
+    /**
+     * Whether this pod accepts more shards. It leaves them to other pods while its work crashes, fails or hangs. A
+     * client starts no round while an old round of the same shard still runs, so a shard that returned to a hung round
+     * would not be worked on.
+     */
+    public boolean acceptsShards() {
+        return backOff.acceptsShards() && !(anyResponsiveWorkerMatches(this::hasHungRound) && host.hasOtherRosterMember(true));
+    }
+
+    /**
+     * Records a shard failure if the worker resigns a shard without being asked to, and still wants other shards. Call
+     * it before {@link #resign}.
+     */
+    public void onShardResigning(String id, int shard, ActiveTerm term) {
+        TermAssignment assignment = assignments.get(term);
+        if (assignment != null && assignment.belongsTo(id) && assignment.hasValidity() && !term.isHandingOver() && getOrCreateWorker(id).wantsNewTerm) {
+            backOff.onFailure(id, shard, assignment.assignedAtNanos);
+        }
+    }
+
+    /** Whether this pod has left the shard roster for a backoff period, because no worker took its shards. */
+    public boolean isBackingOffWithoutWorker() {
+        return backOff.isBackingOffWithoutWorker();
+    }
+
+    /** Returns the remaining validity of each term of this worker, without extending it. */
+    public Map<ActiveTerm, Duration> remainingValidityOf(String id) {
+        Map<ActiveTerm, Duration> validity = new HashMap<>();
+        for (TermAssignment each : assignments.values()) {
+            if (each.hasValidity() && each.belongsTo(id)) {
+                Duration own = timeUntil(each.validUntilNanos);
+                Duration saved = each.term.promisedFor();
+                validity.put(each.term, own.compareTo(saved) < 0 ? own : saved);
+            }
+        }
+        return validity;
+    }
+
+    /**
+     * Returns the maximum validity that a request without a worker id may be granted; empty for no limit. Without this
+     * limit, a health check could keep the lock on behalf of a frozen worker.
+     */
+    public Optional<Duration> anonymousValidityLimit(ActiveTerm term) {
+        TermAssignment assignment = assignments.get(term);
+        if (assignment == null || term.worker().isEmpty()) {
+            return Optional.empty();
+        }
+        boolean isOverdue =
+                host.now() >= assignment.pollDueAtNanos && policy.capsValidityWhenWorkerIsOverdue() && lastReport.status() != Status.ABSENT;
+        long limit = Math.min(assignment.unextendedHandOverEndNanos, isOverdue ? assignment.validUntilNanos : NEVER);
+        return limit == NEVER ? Optional.empty() : Optional.of(timeUntil(limit));
+    }
+
+    /**
+     * Records that a worker has stopped working under a term.
+     *
+     * @param term the resigned term; empty if this pod no longer holds it
+     * @return whether the term was assigned to this worker. If so, the caller must release it
+     */
+    public boolean resign(String id, Optional<ActiveTerm> term) {
+        syncAssignments();
+        getOrCreateWorker(id).wantsNewTerm |= policy.wantsNewTermAfterResigning();
+        // Knowing the token does not prove ownership, because an older sidecar gave it to all workers of the pod.
+        Optional<TermAssignment> own = term.map(assignments::get).filter(assignment -> assignment.belongsTo(id));
+        own.ifPresent(assignment -> assignment.phase = Phase.ENDED);
+        update();
+        return own.isPresent();
+    }
+
+    /** Records that a worker wants no more shards. Returns whether it was this pod's last worker. */
+    public boolean removeShardWorker(String id) {
+        setWantsNewTerm(id, false);
+        getOrCreateWorker(id).hasLeft = true;
+        update();
+        // Check the assignments too: after a sidecar restart, a worker can own shards before its first poll.
+        return !anyResponsiveWorkerMatches(other -> !other.hasLeft)
+                && assignments.values().stream().noneMatch(assignment -> assignment.hasActiveWorker() && !assignment.belongsTo(id));
+    }
+
+    private void setWantsNewTerm(String id, boolean wantsNewTerm) {
+        if (getOrCreateWorker(id).wantsNewTerm && !wantsNewTerm) {
+            backOff.onWorkerStopping(id);
+        }
+        getOrCreateWorker(id).wantsNewTerm = wantsNewTerm;
+    }
+
+    /** Whether a responsive worker other than this one wants a term. */
+    public boolean isTermWantedByOtherWorker(String id) {
+        Worker own = workersById.get(id);
+        return anyResponsiveWorkerMatches(other -> other != own && other.wantsNewTerm);
+    }
+
+    /**
+     * Records that a worker has opened its dedicated connection. That does not make the worker count as responsive,
+     * because the connection stays open when the worker freezes.
+     */
+    public void onConnected(String id) {
+        getOrCreateWorker(id).openConnections++;
+        crashLoopDetector.retractCrash(id);
+        assignmentsOf(id).forEach(each -> each.lastWorkerSequenceAtDisconnect = NEVER);
+    }
+
+    /**
+     * Records that a worker's connection has closed. If it was the last one, and the sidecar did not close it, the
+     * worker is forgotten and a new worker may continue its terms, except in a crash loop.
+     */
+    public void onDisconnected(String id, DisconnectCause cause) {
+        if (--getOrCreateWorker(id).openConnections == 0 && cause != DisconnectCause.BY_SIDECAR) {
+            workersById.remove(id);
+            List<TermAssignment> own = assignmentsOf(id);
+            boolean isCrashLoop = own.stream().anyMatch(each -> isCrash(each, cause)) && crashLoopDetector.recordCrash(id, host.now());
+            if (isCrashLoop) {
+                policy.onCrashLoop();
+            }
+            for (TermAssignment each : own) {
+                each.endReservation(host.now());
+                each.lastWorkerSequenceAtDisconnect = isCrashLoop ? TermAssignment.NO_REPLACEMENT : lastWorkerSequenceNumber;
+            }
+        }
+        update();
+    }
+
+    boolean isCrash(TermAssignment assignment, DisconnectCause cause) {
+        return policy.detectsCrashLoops()
+                && assignment.phase != Phase.ENDED
+                && !assignment.term.isHandingOver()
+                && (cause != DisconnectCause.BY_EXIT || host.now() - assignment.assignedAtNanos < MIN_UPTIME_NANOS);
+    }
+
+    private List<TermAssignment> assignmentsOf(String id) {
+        return assignments.values().stream().filter(each -> each.belongsTo(id)).toList();
+    }
+
+    /**
+     * Applies timeouts and changes of the terms, schedules the next update, and reports the state if it has changed.
+     * Call it when a term begins, starts a hand-over or ends, and when {@link WorkerHost#scheduleUpdateWithin} requests it.
+     */
+    public void update() {
+        long now = host.now();
+        syncAssignments();
+        workersById.values().removeIf(each -> each.openConnections == 0 && each.responsiveUntilNanos <= now);
+        boolean hasNoAvailableWorker = hasNoAvailableWorker();
+        long next = Math.min(anonymousRequests.nextDemandChangeNanos(now), now < crashLoopDetector.crashLoopEndNanos() ? crashLoopDetector.crashLoopEndNanos() : NEVER);
+        for (TermAssignment each : assignments.values()) {
+            if (each.hasWorker()) {
+                next = Math.min(next, each.hasValidity() ? each.validUntilNanos : each.expiresAtNanos());
+            } else if (policy.offersIdleTerms() && isTermIdle(each)) {
+                offerToOtherPods(each);
+                next = Math.min(next, each.nextStandbyCheckNanos);
+            }
+        }
+        if (backOff.shouldYieldShards()) {
+            assignments.keySet().forEach(term -> term.handOver(false));
+        }
+        if (backOff.update(anyResponsiveWorkerMatches(_ -> true))) {
+            next = Math.min(next, now + STANDBY_CHECK_INTERVAL_NANOS);
+        }
+        for (Worker each : workersById.values()) {
+            next = Math.min(next, each.responsiveUntilNanos > now ? each.responsiveUntilNanos : NEVER);
+        }
+        if (next != NEVER) {
+            host.scheduleUpdateWithin(next - now);
+        }
+        if (haveAllOneShotWorkersExited()) {
+            hasFailedToStart = false;
+            host.endSupervision();
+        }
+        Status status = computeStatus(hasNoAvailableWorker);
+        reportIfChanged(new WorkerReport(status, history, now < crashLoopDetector.crashLoopEndNanos(), hasFailedToStart, currentDemand(status)));
+    }
+
+    private Status computeStatus(boolean hasNoAvailableWorker) {
+        if (history == History.NONE) {
+            return Status.UNUSED;
+        }
+        boolean isLookingForStandby = policy.isLookingForStandby(assignments.values());
+        return !hasNoAvailableWorker ? Status.PRESENT : isLookingForStandby ? Status.LEAVING : Status.ABSENT;
+    }
+
+    /** Adds and removes assignments to match the terms that the pod holds, and applies their timeouts. */
+    private void syncAssignments() {
+        List<ActiveTerm> terms = host.terms();
+        if (assignments.keySet().retainAll(Set.copyOf(terms))) {
+            host.wakeWorkers();
+        }
+        for (ActiveTerm term : terms) {
+            TermAssignment assignment = assignments.get(term);
+            if (assignment == null) {
+                assignment = new TermAssignment(term);
+                assignments.put(term, assignment);
+                requestPolls();
+            }
+            if (assignment.unextendedHandOverEndNanos == NEVER && term.isHandingOver()) {
+                assignment.unextendedHandOverEndNanos = deadlineAfter(term.promisedFor());
+                host.wakeWorkers();
+            }
+            if (assignment.hasWorker() && host.now() >= assignment.expiresAtNanos()) {
+                expire(assignment);
+            } else if (assignment.hasValidity() && host.now() >= assignment.validUntilNanos) {
+                assignment.phase = Phase.UNRESPONSIVE;
+            }
+        }
+    }
+
+    void expire(TermAssignment assignment) {
+        assignment.phase = history == History.NONE ? Phase.UNASSIGNED : Phase.EXPIRED;
+        if (assignment.phase == Phase.EXPIRED) {
+            policy.onExpired(this, assignment);
+        }
+        requestPolls();
+    }
+
+    /**
+     * Tells the connected workers to poll now, because a term needs a worker. Those that do not poll within
+     * {@link #WORKER_GRACE_PERIOD_NANOS} count as unresponsive, even if their regular poll is not due yet.
+     */
+    private void requestPolls() {
+        for (Worker each : workersById.values()) {
+            each.responsiveUntilNanos = Math.min(each.responsiveUntilNanos, each.openConnections > 0 ? host.now() + WORKER_GRACE_PERIOD_NANOS : NEVER);
+        }
+        host.wakeWorkers();
+    }
+
+    /** Offers a term without a worker to other pods, at most once per {@link #STANDBY_CHECK_INTERVAL_NANOS}. */
+    void offerToOtherPods(TermAssignment assignment) {
+        if (host.now() >= assignment.nextStandbyCheckNanos) {
+            assignment.nextStandbyCheckNanos = host.now() + STANDBY_CHECK_INTERVAL_NANOS;
+            policy.offerIdleTerm(this, assignment);
+        }
+    }
+
+    void onStandbyCheck(TermAssignment assignment, boolean isWaiting) {
+        if (isTermIdle(assignment)) {
+            assignment.hasNoStandby = !isWaiting;
+            if (isWaiting) {
+                handOverTerm(assignment);
+            }
+            update();
+        }
+    }
+
+    /** Starts the hand-over of a term. If its worker expired and may still work, {@code lockDelay} applies. */
+    void handOverTerm(TermAssignment assignment) {
+        assignment.term.handOver(assignment.phase == Phase.EXPIRED);
+        assignment.phase = Phase.ENDED;
+    }
+
+    /**
+     * Whether the term has no worker, and no worker in this pod could take it. A standby worker in this pod is
+     * preferred over another pod, because that pod may have no worker yet.
+     */
+    private boolean isTermIdle(TermAssignment assignment) {
+        return (assignment.phase == Phase.EXPIRED || assignment.phase == Phase.UNASSIGNED) && hasNoAvailableWorker();
+    }
+
+    /**
+     * Whether this pod has had workers, but now has none that has a term or could take one. A Leader lock's worker that
+     * is still working after its term has ended cannot start another term, so it does not count.
+     */
+    boolean hasNoAvailableWorker() {
+        return history != History.NONE
+                && assignments.values().stream().noneMatch(TermAssignment::hasWorker)
+                && !anyResponsiveWorkerMatches(each -> each.wantsNewTerm || policy.countsWorkersThatWantNoTerm());
+    }
+
+    private boolean anyResponsiveWorkerMatches(Predicate<Worker> test) {
+        long now = host.now();
+        return workersById.values().stream().anyMatch(each -> each.responsiveUntilNanos > now && test.test(each));
+    }
+
+    private void reportIfChanged(WorkerReport updated) {
+        if (!lastReport.equals(updated)) {
+            lastReport = updated;
+            host.onReport(updated);
+        }
+    }
+
+    private Worker getOrCreateWorker(String id) {
+        return workersById.computeIfAbsent(id, _ -> new Worker(++lastWorkerSequenceNumber));
+    }
+
+    private long deadlineAfter(Duration time) {
+        return host.now() + time.toNanos();
+    }
+
+    private Duration timeUntil(long deadlineNanos) {
+        return Duration.ofNanos(Math.max(0, deadlineNanos - host.now()));
+    }
+}
