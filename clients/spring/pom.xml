@@ -206,7 +206,7 @@
 
   <build>
     <plugins>
-      <!-- One class path cannot have both versions, so DistributedLocksTest starts a program with this copy. -->
+      <!-- One class path cannot have both versions, so DistributedLockAdapterTest starts a program with this copy. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -36,7 +36,7 @@ TESTED_ELSEWHERE = [
     Exemption("clients/shedlock/README.md", "LockProvider lockProvider(", "MigrationTest, CrashTest"),
     Exemption("clients/spring/README.md", "@LeaderOnly(", "LeaderOnlyTest, SpringOrdersE2eTest"),
     Exemption("clients/spring/README.md", "@Locked(", "LockedTest, OrdersTest, SpringOrdersE2eTest"),
-    Exemption("clients/spring/README.md", "OnGrantedEvent", "TermEventsTest"),
+    Exemption("clients/spring/README.md", "OnGrantedEvent", "TermEventPublisherTest"),
 ]
 
 WITHOUT_GUARDED_WORK = [

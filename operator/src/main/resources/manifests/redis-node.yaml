@@ -1,6 +1,6 @@
 # One Redis node of a node set. The operator adds the names, the labels, the image and the other settings of the
 # RedisNodeSet. Its spec.scheduling sets the node selector, the tolerations and the priority class, so they have no effect
-# here. NodePlatform keeps the pod on Linux and out of service meshes.
+# here. PodPlatformSettings keeps the pod on Linux and out of service meshes.
 apiVersion: apps/v1
 kind: StatefulSet
 spec:

@@ -28,7 +28,7 @@ class OverloadChartTest {
         }
 
         assertThat(Files.readString(plot))
-                .as("write it again: mvn -pl benchmarks -am test -Dtest=CurvesTest -Ddocs.update")
+                .as("write it again: mvn -pl benchmarks -am test -Dtest=OverloadChartTest -Ddocs.update")
                 .isEqualTo(svg);
     }
 }

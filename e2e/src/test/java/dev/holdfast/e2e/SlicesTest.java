@@ -15,7 +15,7 @@ import org.junit.jupiter.api.condition.OS;
 @EnabledOnOs(OS.LINUX)
 class SlicesTest {
 
-    private static final String SHARDS = "redlock/src/main/java/dev/holdfast/redlock/election/ShardKeeper.java";
+    private static final String SHARDS = "redlock/src/main/java/dev/holdfast/redlock/election/ShardMembership.java";
 
     private static CommandLine slice(String... arguments) {
         return CommandLine.of(Project.ROOT.resolve(".ci/slice").toString()).with(arguments);

@@ -46,7 +46,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The controllers for DistributedLockAdapter and RedisNodeSets, with their informer caches and periodic tasks. Each campaign
+ * The controllers for DistributedLocks and RedisNodeSets, with their informer caches and periodic tasks. Each campaign
  * for leadership creates a new instance. A standby fills the caches, but does not reconcile.
  */
 final class ReconcileLoops implements AutoCloseable {

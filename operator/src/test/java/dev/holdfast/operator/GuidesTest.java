@@ -31,7 +31,7 @@ class GuidesTest {
             "NodeFiles.java",
             "RedisConfiguration.java",
             "SpreadRule.java",
-            "MachineFit.java");
+            "SchedulingPredicates.java");
 
     private static final Pattern WORD = Pattern.compile("\"([A-Z][a-z]+(?:[A-Z][a-z]+)*)\"");
 

@@ -215,13 +215,13 @@ public final class FencedDataSource implements DataSource {
                 }
             }
         }
-        return FencedConnection.of(connection, this::currentFences, heldConnections, /* hasOtherUser= */ false);
+        return FencedConnection.of(connection, this::currentFences, heldConnections, /* usesOtherCredentials= */ false);
     }
 
     @Override
     public Connection getConnection(String username, String password) throws SQLException {
         return FencedConnection.of(
-                delegate.getConnection(username, password), this::currentFences, heldConnections, /* hasOtherUser= */ true);
+                delegate.getConnection(username, password), this::currentFences, heldConnections, /* usesOtherCredentials= */ true);
     }
 
     @Override

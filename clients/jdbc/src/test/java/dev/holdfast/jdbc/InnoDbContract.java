@@ -131,7 +131,7 @@ abstract class InnoDbContract extends RowLocksContract {
             beneath.setAutoCommit(autoCommit);
             execute(beneath, "XA START 'test'");
             Connection connection = FencedConnection.of(
-                    beneath, () -> List.of(fence), new HeldConnections(), /* hasOtherUser= */ false);
+                    beneath, () -> List.of(fence), new HeldConnections(), /* usesOtherCredentials= */ false);
 
             if (autoCommit) {
                 assertThatThrownBy(() -> connection.setAutoCommit(false)).hasMessageContaining("a pool without XA");

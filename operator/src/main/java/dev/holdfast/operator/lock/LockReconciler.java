@@ -41,7 +41,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * Reconciles DistributedLockAdapter: creates the objects that a lock needs in its namespace, and reports which pods hold it.
+ * Reconciles DistributedLocks: creates the objects that a lock needs in its namespace, and reports which pods hold it.
  * Sidecars acquire and release locks without the operator. {@link LockReconciliation} has the steps.
  */
 @ControllerConfiguration(
