@@ -21,6 +21,7 @@ import org.slf4j.LoggerFactory;
  */
 final class InterimReconciler implements AutoCloseable {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.StandIn");
 
     private static final Duration LEASE_POLL_INTERVAL = Duration.ofSeconds(1);

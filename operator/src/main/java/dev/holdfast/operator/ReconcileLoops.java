@@ -51,6 +51,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ReconcileLoops implements AutoCloseable {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.Reconciliation");
 
     private static final int HTTP_FORBIDDEN = 403;

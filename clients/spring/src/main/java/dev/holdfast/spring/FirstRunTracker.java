@@ -26,6 +26,7 @@ import org.springframework.util.ClassUtils;
  */
 final class FirstRunTracker implements SmartInitializingSingleton {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.Schedules");
 
     /**

@@ -15,6 +15,7 @@ import org.springframework.util.ClassUtils;
  */
 final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.MissingBeans");
     private static final String LOCK_REGISTRY_CLASS_NAME = "org.springframework.integration.support.locks.LockRegistry";
 

@@ -19,6 +19,7 @@ import org.springframework.core.env.Environment;
  */
 final class LockConfigurationCheck implements SmartInitializingSingleton {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.LockCheck");
 
     // The lock states that reveal a lock's mode. Other states, such as Stopping, occur in all modes.

@@ -17,6 +17,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.KeyWarnings");
 
     private final Set<String> loggedWarnings = ConcurrentHashMap.newKeySet();

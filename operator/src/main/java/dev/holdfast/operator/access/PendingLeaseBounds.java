@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 final class PendingLeaseBounds {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.PendingBounds");
 
     private final KubernetesClient client;

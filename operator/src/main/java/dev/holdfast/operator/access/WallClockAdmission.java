@@ -21,6 +21,7 @@ import org.slf4j.LoggerFactory;
  */
 final class WallClockAdmission {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
     private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(1);
 

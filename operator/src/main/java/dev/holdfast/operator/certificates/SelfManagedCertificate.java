@@ -29,6 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class SelfManagedCertificate extends ServingCertificate {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.certificates.WebhookCertificate");
 
     private static final String SECRET_NAME = "holdfast-webhook-certificate";

@@ -33,6 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection> {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.http.HttpPort");
 
     private static final Limits PROBE_SERVER_LIMITS = new Limits(128, 4L << 20, Duration.ofSeconds(5));

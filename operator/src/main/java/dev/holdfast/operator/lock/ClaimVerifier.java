@@ -37,6 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.ClaimCheck");
 
     private static final Duration SCHEDULER_INTERVAL = Duration.ofMillis(250);

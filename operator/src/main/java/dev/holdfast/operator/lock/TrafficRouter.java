@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
  */
 final class TrafficRouter {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.Traffic");
 
     /** TTL of a mark in Redis. It exceeds the resync period, so the leader refreshes its marks in time, and those of a former leader expire. */

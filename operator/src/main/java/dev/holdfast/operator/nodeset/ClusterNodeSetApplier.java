@@ -60,6 +60,7 @@ final class ClusterNodeSetApplier {
 
     private static final int MAX_REASON_CHARS = 400;
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.nodeset.ClusterNodeSet");
 
     private final KubernetesClient client;

@@ -18,6 +18,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class WatchTracker {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.watches.Watches");
 
     /**

@@ -19,6 +19,7 @@ import org.slf4j.LoggerFactory;
  * event loop.
  */
 final class ReviewScheduler {
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.Reviews");
 
     /** The estimated memory above which a review counts as large. A typical pod's review needs a tenth of this. */

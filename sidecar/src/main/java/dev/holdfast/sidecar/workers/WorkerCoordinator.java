@@ -26,7 +26,7 @@ import java.util.function.Predicate;
  * <p><b>Model.</b> A worker is one call of a client's {@code lead} or {@code runShards}. It sends its id with each
  * poll, and keeps one connection open. Only polls prove that it is alive, because a frozen process keeps its
  * connections. When the worker's side closes the connection, its work has ended. Each term (one per shard in a Shards
- * lock) has an {@link TermAssignment}, which lists the phases and their transitions. {@link AssignmentPolicy} has the rules
+ * lock) has a {@link TermAssignment}, which lists the phases and their transitions. {@link AssignmentPolicy} has the rules
  * that differ between the {@linkplain LockKind kinds of lock}. A request without a worker id is called anonymous, and is
  * never assigned a term.
  *

@@ -33,6 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class CordonedNodeEventSource extends SimpleInboundEventSource<DistributedLock> {
 
+    /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.handover.CordonedMachines");
 
     /**
