@@ -98,7 +98,9 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
 
     @Override
     public List<Contestant> contestants() {
-        return Stream.of(Language.values()).flatMap(ClientOverheadBenchmark::contestantsFor).toList();
+        return Stream.of(Language.values())
+                .flatMap(ClientOverheadBenchmark::contestantsFor)
+                .toList();
     }
 
     private static Stream<Contestant> contestantsFor(Language language) {
@@ -112,7 +114,8 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
         var overheads = new ArrayList<Double>();
         try (var sidecar = MeasuredSidecar.start(testbed, "pod", Duration.ofSeconds(30))) {
             for (var language : Language.values()) {
-                var entrants = contestantsFor(language).filter(present::contains).toList();
+                var entrants =
+                        contestantsFor(language).filter(present::contains).toList();
                 if (!entrants.isEmpty()) {
                     build(testbed, language);
                 }
@@ -120,7 +123,8 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
                         entrants,
                         entrant -> open(testbed, sidecar, (LanguageContestant) entrant),
                         loop -> new Sample(
-                                Statistics.p50Of(loop.latencies(ROUND_DURATION)) / 1e6, 1 / loop.throughput(CALLERS, ROUND_DURATION)));
+                                Statistics.p50Of(loop.latencies(ROUND_DURATION)) / 1e6,
+                                1 / loop.throughput(CALLERS, ROUND_DURATION)));
                 for (var result : results) {
                     var client = new LanguageContestant(language, AccessMethod.CLIENT);
                     var one = Result.ratio(client, result.contestant(), results, Sample::p50);
@@ -143,7 +147,8 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
         }
         return new Section(
                 "Acquire + release with each client, 3 local nodes",
-                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with " + CALLERS
+                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with "
+                        + CALLERS
                         + ". The contestants of a language take turns. A ratio is the client's time for a pair divided by that of the line, as the median of all rounds. Above 1, the client is slower.",
                 List.of(
                         "contestant",
@@ -163,7 +168,8 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
         CommandLine.bash(home, language.build).output();
     }
 
-    private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, LanguageContestant languageContestant) throws Exception {
+    private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, LanguageContestant languageContestant)
+            throws Exception {
         if (languageContestant.language == Language.JAVA) {
             return switch (languageContestant.accessMethod) {
                 case CLIENT -> new InProcessPairLoop(new JavaClients.Client(Holdfast.connect(sidecar.uri(""))), "java");
@@ -171,7 +177,8 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
                 case LIBRARY -> allContestants.redissonRedLock.openPairLoop(testbed);
             };
         }
-        var command = CommandLine.of((languageContestant.language.command + " " + languageContestant.accessMethod).split(" ", -1))
+        var command = CommandLine.of(
+                        (languageContestant.language.command + " " + languageContestant.accessMethod).split(" ", -1))
                 .in(home)
                 .env("HOLDFAST_URL", "http://" + sidecar.uri("").getAuthority());
         return SubprocessPairLoop.start(testbed, command);

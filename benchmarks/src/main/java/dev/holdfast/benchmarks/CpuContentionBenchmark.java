@@ -28,7 +28,11 @@ record CpuContentionBenchmark(Contestants allContestants) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(allContestants.nodeRedlock, allContestants.holdfast, allContestants.overHttp, allContestants.nodeRedlockPipelining);
+        return List.of(
+                allContestants.nodeRedlock,
+                allContestants.holdfast,
+                allContestants.overHttp,
+                allContestants.nodeRedlockPipelining);
     }
 
     /**
@@ -52,7 +56,8 @@ record CpuContentionBenchmark(Contestants allContestants) implements Row {
                 return new RoundResult(quiet, measure(loop));
             }
         });
-        var quiet = results.stream().map(result -> result.map(RoundResult::quiet)).toList();
+        var quiet =
+                results.stream().map(result -> result.map(RoundResult::quiet)).toList();
         var busy = results.stream().map(result -> result.map(RoundResult::busy)).toList();
 
         var lines = new ArrayList<List<String>>();
@@ -62,8 +67,8 @@ record CpuContentionBenchmark(Contestants allContestants) implements Row {
         Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, busy, Figures::p50)
                 .ifPresent(ratio -> verdicts.add(Target.ONE_CALLER_WHEN_BUSY.evaluate(ratio)));
         Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, busy, Figures::rate)
-                .ifPresent(ratio -> verdicts.addAll(
-                        List.of(Target.AHEAD_WHEN_BUSY.evaluate(ratio), Target.MANY_CALLERS_WHEN_BUSY.evaluate(ratio))));
+                .ifPresent(ratio -> verdicts.addAll(List.of(
+                        Target.AHEAD_WHEN_BUSY.evaluate(ratio), Target.MANY_CALLERS_WHEN_BUSY.evaluate(ratio))));
         Result.ratio(allContestants.overHttp, allContestants.nodeRedlock, busy, Figures::rate)
                 .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP_WHEN_BUSY.evaluate(ratio)));
         return new Section(

@@ -106,7 +106,8 @@ record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
         var set = SidecarInPod.createSet(testbed.redisPorts());
         var sidecars = new ArrayList<SidecarInPod.RunningSidecar>();
         for (var name : List.of("a", "b")) {
-            var pod = new SidecarInPod(allContestants.image, Files.createDirectory(folder.resolve(name)), set, apiServer);
+            var pod =
+                    new SidecarInPod(allContestants.image, Files.createDirectory(folder.resolve(name)), set, apiServer);
             for (var i = 1; i < elections; i++) {
                 pod.writeLockConfig(SidecarInPod.electionName(i), "Leader");
             }
@@ -116,7 +117,8 @@ record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
     }
 
     /** With such rare steps, each line of the log is a new term. */
-    private static Process startApplication(Path program, PodPair pair, SidecarInPod.RunningSidecar sidecar) throws Exception {
+    private static Process startApplication(Path program, PodPair pair, SidecarInPod.RunningSidecar sidecar)
+            throws Exception {
         var command =
                 new ArrayList<>(List.of(program.toString(), "-step=24h", "-log=" + pair.log, "-pod=" + sidecar.port()));
         IntStream.range(0, pair.elections).mapToObj(SidecarInPod::electionName).forEach(command::add);
@@ -135,8 +137,8 @@ record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
             var pair = pairs.get(i);
             var log = StepLog.parse(Files.readString(pair.log));
             starts.add(outcome(log, began, pair.elections));
-            var ofFirst =
-                    log.countElectionsLedBy(Integer.toString(pair.sidecars.getFirst().port()));
+            var ofFirst = log.countElectionsLedBy(
+                    Integer.toString(pair.sidecars.getFirst().port()));
             moving.add(Math.max(ofFirst, pair.elections - ofFirst));
             applications.get(i).get(2 * ofFirst >= pair.elections ? 0 : 1).destroy();
         }

@@ -13,7 +13,8 @@ record CpuQuota(Path cgroup) implements AutoCloseable {
     /** @param millicores at least 10, because the kernel accepts no quota below a millisecond */
     static CpuQuota of(long pid, int millicores) throws IOException {
         var isVersion1 = Files.isDirectory(CGROUP_V1_CPU_ROOT);
-        var group = Files.createDirectory((isVersion1 ? CGROUP_V1_CPU_ROOT : CGROUP_ROOT).resolve("holdfast-benchmark-" + pid));
+        var group = Files.createDirectory(
+                (isVersion1 ? CGROUP_V1_CPU_ROOT : CGROUP_ROOT).resolve("holdfast-benchmark-" + pid));
         var quota = Integer.toString(millicores * PERIOD_MICROS / 1000);
         Files.writeString(group.resolve(isVersion1 ? "cpu.cfs_quota_us" : "cpu.max"), quota);
         Files.writeString(group.resolve("cgroup.procs"), Long.toString(pid));

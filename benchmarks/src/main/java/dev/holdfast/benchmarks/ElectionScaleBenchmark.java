@@ -105,7 +105,8 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
         }
         return List.of(
                 Target.ELECTIONS_LED.evaluate((double) own.elections() / rival.elections()),
-                Target.ELECTIONS_KEPT.evaluate((double) own.electionsWithOneStep() / (DEPLOYMENTS.getLast() * ELECTIONS_PER_DEPLOYMENT)));
+                Target.ELECTIONS_KEPT.evaluate(
+                        (double) own.electionsWithOneStep() / (DEPLOYMENTS.getLast() * ELECTIONS_PER_DEPLOYMENT)));
     }
 
     private List<Measurement> elect(Elector elector, int deployments) throws Exception {

@@ -26,14 +26,19 @@ record FailoverBenchmark(Contestants allContestants) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(allContestants.redissonLock, allContestants.redissonRedLock, allContestants.etcd, allContestants.holdfast);
+        return List.of(
+                allContestants.redissonLock,
+                allContestants.redissonRedLock,
+                allContestants.etcd,
+                allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var rounds = quick ? new Rounds(0, 2) : new Rounds(0, 5);
         var results = rounds.alternate(
-                present, contestant -> new FailoverMeasurement(contestant, testbed, LEASE), failoverMeasurement -> new long[] {failoverMeasurement.takeOver()});
+                present, contestant -> new FailoverMeasurement(contestant, testbed, LEASE), failoverMeasurement ->
+                        new long[] {failoverMeasurement.takeOver()});
 
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
@@ -85,7 +90,8 @@ record FailoverBenchmark(Contestants allContestants) implements Row {
         return (nanos < 0 ? "− " : "+ ") + millis(Math.abs(nanos));
     }
 
-    private record FailoverMeasurement(Contestant contestant, Testbed testbed, Duration lease) implements AutoCloseable {
+    private record FailoverMeasurement(Contestant contestant, Testbed testbed, Duration lease)
+            implements AutoCloseable {
         long takeOver() throws Exception {
             var key = "take-over-" + ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
             var holder = startHolder(key);

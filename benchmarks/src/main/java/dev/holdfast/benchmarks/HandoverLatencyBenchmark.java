@@ -22,7 +22,11 @@ record HandoverLatencyBenchmark(Contestants allContestants) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(allContestants.redissonLock, allContestants.redissonRedLock, allContestants.etcd, allContestants.holdfast);
+        return List.of(
+                allContestants.redissonLock,
+                allContestants.redissonRedLock,
+                allContestants.etcd,
+                allContestants.holdfast);
     }
 
     @Override
@@ -42,7 +46,8 @@ record HandoverLatencyBenchmark(Contestants allContestants) implements Row {
                     millis(statistics.max()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
-                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
+                    Rounds.formatRatio(
+                            Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
         }
         return new Section(
                 "Hand-over from a release to a waiter",

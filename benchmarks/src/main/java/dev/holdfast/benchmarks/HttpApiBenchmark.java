@@ -46,7 +46,8 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
         var results = rounds.alternate(
                 present,
                 contestant -> contestant.openPairLoop(testbed),
-                session -> new Sample(List.of(session.latencies(ROUND_DURATION)), session.throughput(CALLERS, ROUND_DURATION)));
+                session -> new Sample(
+                        List.of(session.latencies(ROUND_DURATION)), session.throughput(CALLERS, ROUND_DURATION)));
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds().stream()
@@ -57,10 +58,12 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
                     result.contestant().name(),
                     millis(statistics.medianRound()),
                     millis(statistics.p99()),
-                    Rounds.formatRatio(Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::p50)),
+                    Rounds.formatRatio(
+                            Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::p50)),
                     formatRate(rates.get(rates.size() / 2)),
                     formatRate(rates.getFirst()) + "–" + formatRate(rates.getLast()),
-                    Rounds.formatRatio(Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::rate))));
+                    Rounds.formatRatio(
+                            Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::rate))));
         }
         var verdicts = new ArrayList<Verdict>();
         Result.ratio(allContestants.overHttp, allContestants.nodeRedlock, results, Sample::rate)
@@ -73,7 +76,8 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
         }
         return new Section(
                 "Acquire + release by HTTP, 3 local nodes",
-                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with " + CALLERS
+                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with "
+                        + CALLERS
                         + ", in turn. The sidecar runs with the options of its image, without its archive. Its client is"
                         + " one thread on plain sockets. A ratio is the median of each round's ratio.",
                 List.of(

@@ -67,7 +67,8 @@ record JvmTuningBenchmark(Contestants allContestants, SidecarImage image) implem
             return section("Left out: " + image.unavailableReason().orElse("it has no contestant"), List.of());
         }
         var variants = Stream.concat(
-                        Stream.<List<String>>of(List.of(), List.of(), List.of("-XX:AOTCache")), image.tuningOptionGroups().stream())
+                        Stream.<List<String>>of(List.of(), List.of(), List.of("-XX:AOTCache")),
+                        image.tuningOptionGroups().stream())
                 .map(without -> new Variant(without, new EnumMap<>(Figure.class)))
                 .toList();
         var rounds = quick ? 1 : 3;
@@ -85,7 +86,8 @@ record JvmTuningBenchmark(Contestants allContestants, SidecarImage image) implem
         }
         return section(
                 "Each sidecar runs as in the row `footprint`, with the same archive, and also has a Mutex lock. It is idle for "
-                        + IDLE_MEASUREMENT_TIME.toSeconds() + " s, and then " + CALLERS + " callers acquire and release keys for "
+                        + IDLE_MEASUREMENT_TIME.toSeconds() + " s, and then " + CALLERS
+                        + " callers acquire and release keys for "
                         + LOAD_SECONDS
                         + " s. Memory is anonymous memory, which the working set of a container follows. Medians of "
                         + rounds

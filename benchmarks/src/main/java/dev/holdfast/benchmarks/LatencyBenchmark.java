@@ -33,8 +33,8 @@ record LatencyBenchmark(Contestants allContestants) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var rounds = quick ? new Rounds(10, 10) : new Rounds(20, 40);
-        var results =
-                rounds.alternate(present, contestant -> contestant.openPairLoop(testbed), session -> session.latencies(ROUND_DURATION));
+        var results = rounds.alternate(
+                present, contestant -> contestant.openPairLoop(testbed), session -> session.latencies(ROUND_DURATION));
 
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
@@ -45,7 +45,8 @@ record LatencyBenchmark(Contestants allContestants) implements Row {
                     millis(statistics.p99()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
-                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
+                    Rounds.formatRatio(
+                            Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
         }
         return new Section(
                 "Acquire + release, 3 local nodes, uncontended, one caller",

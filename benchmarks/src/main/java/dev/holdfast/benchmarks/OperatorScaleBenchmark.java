@@ -46,7 +46,10 @@ record OperatorScaleBenchmark(Contestants allContestants, Path home) implements 
                 List.of(
                         lines.getFirst(),
                         lines.getLast(),
-                        ratios.stream().map(Optional::of).map(Rounds::formatRatio).toList()),
+                        ratios.stream()
+                                .map(Optional::of)
+                                .map(Rounds::formatRatio)
+                                .toList()),
                 quick
                         ? List.of()
                         : List.of(

@@ -50,7 +50,13 @@ record OverloadBenchmark(Contestants allContestants, Path home) implements Row {
 
     /** @param recoveryLatencyRatio the time of a call after the load, as a multiple of that before it */
     private record Point(
-            KeySpread keys, int callers, double rate, long failed, boolean holderKeptKey, double recoveryLatencyRatio, Optional<Cost> cost) {}
+            KeySpread keys,
+            int callers,
+            double rate,
+            long failed,
+            boolean holderKeptKey,
+            double recoveryLatencyRatio,
+            Optional<Cost> cost) {}
 
     /** @param requests to one Redis node, for each completed call */
     private record Cost(double requests, long connections, long mebibytes) {}
@@ -94,9 +100,11 @@ record OverloadBenchmark(Contestants allContestants, Path home) implements Row {
         return new Section(
                 "Keys under overload",
                 "Each caller is a virtual thread that acquires its key and releases it at once, again and again, with a wait of "
-                        + KeyService.ACQUIRE_TIMEOUT.toSeconds() + " s. Both sidecars get today's Java client, and run with the"
+                        + KeyService.ACQUIRE_TIMEOUT.toSeconds()
+                        + " s. Both sidecars get today's Java client, and run with the"
                         + " options of their image, without its archive. With etcd, each caller has its own lease. Each line is one"
-                        + " measurement of " + MEASUREMENT_TIME.toSeconds() + " s, which begins " + RAMP_UP_TIME.toSeconds()
+                        + " measurement of " + MEASUREMENT_TIME.toSeconds() + " s, which begins "
+                        + RAMP_UP_TIME.toSeconds()
                         + " s after the callers. Meanwhile a further caller holds another key. Then all callers are interrupted."
                         + " The column \"afterwards\" has the median time of one caller " + RECOVERY_TIME.toSeconds()
                         + " s later, as a multiple of that before the load. The requests are those to one Redis node, for each"
@@ -208,8 +216,8 @@ record OverloadBenchmark(Contestants allContestants, Path home) implements Row {
         return List.of(
                 Target.OVERLOAD_OF_ONE_KEY.evaluate(shareOfBest(points, KeySpread.ONE)),
                 Target.OVERLOAD_OF_MANY_KEYS.evaluate(shareOfBest(points, KeySpread.OWN)),
-                Target.KEYS_LOST_IN_OVERLOAD.evaluate(
-                        (double) points.stream().filter(point -> !point.holderKeptKey).count()),
+                Target.KEYS_LOST_IN_OVERLOAD.evaluate((double)
+                        points.stream().filter(point -> !point.holderKeptKey).count()),
                 Target.MEMORY_IN_OVERLOAD.evaluate(maxOf(points, point -> point.cost.orElseThrow().mebibytes)),
                 Target.AFTER_OVERLOAD.evaluate(Statistics.median(points, Point::recoveryLatencyRatio)));
     }

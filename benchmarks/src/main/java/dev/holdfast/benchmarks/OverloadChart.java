@@ -28,13 +28,19 @@ record OverloadChart(List<Panel> panels) {
         var rows = rows(report);
         return new OverloadChart(List.of(
                 panel("Calls per second, one key", "callers", "completed/s", rows, columnEquals("keys", "one key")),
-                panel("Calls per second, a key each", "callers", "completed/s", rows, columnEquals("keys", "a key each")),
+                panel(
+                        "Calls per second, a key each",
+                        "callers",
+                        "completed/s",
+                        rows,
+                        columnEquals("keys", "a key each")),
                 panel(
                         "Elections that keep one term",
                         "elections",
                         "kept their first term",
                         rows,
-                        columnEquals("contestant", Elector.HOLDFAST.name()).or(columnEquals("contestant", Elector.DEFAULTS.name())))));
+                        columnEquals("contestant", Elector.HOLDFAST.name())
+                                .or(columnEquals("contestant", Elector.DEFAULTS.name())))));
     }
 
     private static Predicate<Map<String, String>> columnEquals(String column, String value) {

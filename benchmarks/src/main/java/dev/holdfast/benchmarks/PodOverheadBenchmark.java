@@ -95,7 +95,8 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
                 // The kubelet looks at its containers once a second, and the last deletion has ended with such a look.
                 Thread.sleep(random.nextInt(1000));
                 var name = "start-" + ++started;
-                launches.computeIfAbsent(podVariant, _ -> new ArrayList<>()).add(launch(kubectl, name, podVariant.metadata));
+                launches.computeIfAbsent(podVariant, _ -> new ArrayList<>())
+                        .add(launch(kubectl, name, podVariant.metadata));
                 kubectl.output("delete", "pod", name);
             }
         }

@@ -12,7 +12,8 @@ interface Row {
     Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception;
 
     /** A section of the report. */
-    record Section(String title, String methodology, List<String> columns, List<List<String>> lines, List<Verdict> verdicts) {
+    record Section(
+            String title, String methodology, List<String> columns, List<List<String>> lines, List<Verdict> verdicts) {
         List<Verdict> missedBounds() {
             return verdicts.stream()
                     .filter(verdict -> verdict.kind() == Target.Kind.BOUND && !verdict.reached())

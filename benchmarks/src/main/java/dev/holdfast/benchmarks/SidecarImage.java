@@ -54,7 +54,8 @@ record SidecarImage(Path buildOutput) {
 
     /** The options of each paragraph of {@code java.args} that follows the comment "Tuning". */
     List<List<String>> tuningOptionGroups() throws IOException {
-        var source = Files.readString(buildOutput.resolve("../../src/image/java.args").normalize());
+        var source = Files.readString(
+                buildOutput.resolve("../../src/image/java.args").normalize());
         return Stream.of(source.substring(source.indexOf("# Tuning")).split("\n\n", -1))
                 .map(paragraph ->
                         paragraph.lines().filter(line -> line.startsWith("-")).toList())

@@ -43,7 +43,8 @@ enum Target {
     STANDBYS(Kind.AIM, "5,000 locks with a standby each, CPU of a node", Comparison.AT_MOST, 1.5, "× without standbys"),
     RENEWALS(Kind.AIM, "5,000 locks without standbys, CPU of a node", Comparison.AT_MOST, 2, "× Redisson"),
     IDLE_LOAD(Kind.AIM, "an idle sidecar, CPU", Comparison.AT_MOST, 0.37, "× its request"),
-    OVERLOAD_OF_ONE_KEY(Kind.AIM, "10,000 callers of one key, completed calls", Comparison.AT_LEAST, 0.8, "× the best rate"),
+    OVERLOAD_OF_ONE_KEY(
+            Kind.AIM, "10,000 callers of one key, completed calls", Comparison.AT_LEAST, 0.8, "× the best rate"),
     OVERLOAD_OF_MANY_KEYS(
             Kind.AIM, "10,000 callers with a key each, completed calls", Comparison.AT_LEAST, 0.8, "× the best rate"),
     AFTER_OVERLOAD(Kind.AIM, "a call two seconds after an overload, median time", Comparison.AT_MOST, 1.1, "× before"),

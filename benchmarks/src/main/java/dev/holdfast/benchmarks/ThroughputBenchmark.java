@@ -44,9 +44,11 @@ record ThroughputBenchmark(Contestants allContestants) implements Row {
                     result.contestant().name(),
                     formatRate(sorted.get(sorted.size() / 2)),
                     formatRate(sorted.getFirst()) + "–" + formatRate(sorted.getLast()),
-                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Double::doubleValue))));
+                    Rounds.formatRatio(
+                            Result.ratio(allContestants.holdfast, result.contestant(), results, Double::doubleValue))));
         }
-        var toNodeRedlock = Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, results, Double::doubleValue);
+        var toNodeRedlock =
+                Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, results, Double::doubleValue);
         return new Section(
                 "Acquire + release, 3 local nodes, " + CALLERS + " callers on distinct keys",
                 rounds.measured() + " rounds of " + time.toSeconds() + " s each, in turn. Pairs per second in the"
@@ -57,7 +59,11 @@ record ThroughputBenchmark(Contestants allContestants) implements Row {
                 Stream.of(
                                 toNodeRedlock.map(Target.AHEAD_OF_NODE_REDLOCK::evaluate),
                                 toNodeRedlock.map(Target.MANY_CALLERS::evaluate),
-                                Result.ratio(allContestants.holdfast, allContestants.redsync, results, Double::doubleValue)
+                                Result.ratio(
+                                                allContestants.holdfast,
+                                                allContestants.redsync,
+                                                results,
+                                                Double::doubleValue)
                                         .map(Target.AHEAD_OF_REDSYNC::evaluate))
                         .flatMap(Optional::stream)
                         .toList());

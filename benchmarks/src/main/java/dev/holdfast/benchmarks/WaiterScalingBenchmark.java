@@ -77,9 +77,12 @@ record WaiterScalingBenchmark(Contestants allContestants) implements Row {
         for (var i = 0; i < costs.size(); i++) {
             var waiterGroup = WAITER_GROUPS.get(i);
             var elapsed = elapsed(costs.get(i));
-            var onNode = median(costs.get(i).stream().mapToLong(Cost::redisCpuNanos).toArray());
+            var onNode =
+                    median(costs.get(i).stream().mapToLong(Cost::redisCpuNanos).toArray());
             lines.add(List.of(
-                    waiterGroup.clients == WaiterGroup.VIA_SIDECAR ? "a sidecar, by HTTP" : Integer.toString(waiterGroup.clients),
+                    waiterGroup.clients == WaiterGroup.VIA_SIDECAR
+                            ? "a sidecar, by HTTP"
+                            : Integer.toString(waiterGroup.clients),
                     Integer.toString(waiterGroup.waiters),
                     Long.toString(elapsed / 1_000_000),
                     millis(elapsed / waiterGroup.waiters),
@@ -100,7 +103,8 @@ record WaiterScalingBenchmark(Contestants allContestants) implements Row {
         var clients = IntStream.range(0, most)
                 .mapToObj(i -> HoldfastLibrary.nodeSet(testbed).open("pod-" + i))
                 .toList();
-        var costs = WAITER_GROUPS.stream().<List<Cost>>map(_ -> new ArrayList<>()).toList();
+        var costs =
+                WAITER_GROUPS.stream().<List<Cost>>map(_ -> new ArrayList<>()).toList();
         try (var node = new Jedis("127.0.0.1", testbed.redisPorts().getFirst());
                 var byHttp = new HttpWaiters(MeasuredSidecar.start(testbed, "sidecar", KEY.leaseDuration()))) {
             for (var turn = -rounds.warmUps(); turn < rounds.measured(); turn++) {

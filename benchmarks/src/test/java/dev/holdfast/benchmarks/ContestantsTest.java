@@ -45,7 +45,9 @@ class ContestantsTest {
     @ParameterizedTest
     @MethodSource("contestants")
     void acquiresAndReleasesTheSameKeyRepeatedly(Contestant contestant) throws Exception {
-        assumeTrue(contestant.unavailableReason().isEmpty(), () -> contestant.unavailableReason().orElse(""));
+        assumeTrue(
+                contestant.unavailableReason().isEmpty(),
+                () -> contestant.unavailableReason().orElse(""));
         contestant.prepare(testbed);
         try (var pairs = contestant.openPairLoop(testbed)) {
             var nanos = pairs.latencies(Duration.ofMillis(50));

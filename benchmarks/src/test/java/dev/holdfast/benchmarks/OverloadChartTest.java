@@ -22,7 +22,8 @@ class OverloadChartTest {
     @Test
     void plotOfTheManualShowsTheReport() throws IOException {
         var plot = Path.of("reports/overload.svg");
-        var svg = OverloadChart.of(Files.readString(Path.of("reports/overload.md"))).svg();
+        var svg = OverloadChart.of(Files.readString(Path.of("reports/overload.md")))
+                .svg();
         if (System.getProperty("docs.update") != null) {
             Files.writeString(plot, svg);
         }

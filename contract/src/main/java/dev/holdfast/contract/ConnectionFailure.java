@@ -31,7 +31,9 @@ public enum ConnectionFailure {
 
     /** Parses the failure at the end of a message. See {@link ConditionMessage#connectionFailure}. */
     static Optional<ConnectionFailure> parseFromMessage(String message) {
-        return Stream.of(values()).filter(it -> message.endsWith(it.messageSuffix)).findFirst();
+        return Stream.of(values())
+                .filter(it -> message.endsWith(it.messageSuffix))
+                .findFirst();
     }
 
     /**

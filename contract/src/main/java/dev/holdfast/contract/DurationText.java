@@ -79,8 +79,8 @@ public final class DurationText {
             return Optional.empty();
         }
         try {
-            return Optional.of(
-                    Duration.ofMillis(parseNanos(text, MAX_RESOURCE_DURATION_CHARS).longValueExact() / 1_000_000));
+            return Optional.of(Duration.ofMillis(
+                    parseNanos(text, MAX_RESOURCE_DURATION_CHARS).longValueExact() / 1_000_000));
         } catch (IllegalArgumentException | ArithmeticException _) {
             return Optional.empty();
         }

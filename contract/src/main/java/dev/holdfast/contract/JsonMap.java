@@ -37,7 +37,9 @@ record JsonMap(Map<?, ?> fields) {
     }
 
     int intOrDefault(String name, int defaultValue) {
-        return optionalValue(name, Number.class, "a number").map(Number::intValue).orElse(defaultValue);
+        return optionalValue(name, Number.class, "a number")
+                .map(Number::intValue)
+                .orElse(defaultValue);
     }
 
     /** Returns a boolean field, or false if it is absent. */

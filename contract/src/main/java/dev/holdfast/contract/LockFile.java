@@ -331,7 +331,8 @@ public record LockFile(
                 json.labelSets("prefer"),
                 json.intOrDefault("nextShards", 0),
                 json.has("maxLeaseDuration")
-                        ? Optional.of(new LeaseLimit(json.requiredDuration("maxLeaseDuration"), requiresLeaseLimit(fields)))
+                        ? Optional.of(
+                                new LeaseLimit(json.requiredDuration("maxLeaseDuration"), requiresLeaseLimit(fields)))
                         : Optional.empty(),
                 json.optionalString("idleUntil").flatMap(IdleUntil::parse),
                 json.has("handOverTimeout") ? Optional.of(json.requiredDuration("handOverTimeout")) : Optional.empty());
@@ -372,7 +373,9 @@ public record LockFile(
     }
 
     private static Optional<String> nodeSetField(Map<?, ?> fields, String name) {
-        return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).optionalString(name) : Optional.empty();
+        return fields.get("nodeSet") instanceof Map<?, ?> set
+                ? new JsonMap(set).optionalString(name)
+                : Optional.empty();
     }
 
     /** Like {@link #isLeaseLimitRequired}, but reads the raw fields of a file that may be corrupt. */

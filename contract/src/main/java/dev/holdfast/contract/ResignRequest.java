@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
  */
 public record ResignRequest(long token, String successor) {
 
-    private static final Pattern ANNOTATION_PATTERN = Pattern.compile("(\\d{1,16}) (\\.?[a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
+    private static final Pattern ANNOTATION_PATTERN =
+            Pattern.compile("(\\d{1,16}) (\\.?[a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
 
     /** Parses an annotation value. Returns empty unless it has the format of {@link #text}. */
     public static Optional<ResignRequest> parse(String text) {

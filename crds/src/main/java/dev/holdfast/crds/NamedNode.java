@@ -34,7 +34,8 @@ public record NamedNode(
                 message =
                         "write an address as host:port; user and password belong in the Secret that credentialsSecret names")
         @ValidationRule(
-                value = "self.matches('://|@') || self.matches(r'^(" + External.HOST_REGEX + "):" + External.PORT_REGEX + "$')",
+                value = "self.matches('://|@') || self.matches(r'^(" + External.HOST_REGEX + "):" + External.PORT_REGEX
+                        + "$')",
                 message =
                         "write one address as host:port, such as redis.fra.example.com:6379 or [fd00::1]:6379, with a port from 1 to 65535 and no database")
         String address,

@@ -161,10 +161,11 @@ public record RedisNodeSetSpec(
     private static final String KEY_NAME_REGEX = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
     private static final String DNS_LABEL_REGEX = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
-    private static final String VALID_KEYS_RULE = "self.all(key, key.matches('^(" + DNS_LABEL_REGEX + "([.]" + DNS_LABEL_REGEX
-            + ")*/)?" + KEY_NAME_REGEX + "$') && key.indexOf('/') <= 253)";
-    private static final String INVALID_KEY_MESSAGE = "write a key such as team or example.com/team: an optional DNS name and"
-            + " '/', then at most 63 letters, digits and, between them, '-', '_' and '.'";
+    private static final String VALID_KEYS_RULE = "self.all(key, key.matches('^(" + DNS_LABEL_REGEX + "([.]"
+            + DNS_LABEL_REGEX + ")*/)?" + KEY_NAME_REGEX + "$') && key.indexOf('/') <= 253)";
+    private static final String INVALID_KEY_MESSAGE =
+            "write a key such as team or example.com/team: an optional DNS name and"
+                    + " '/', then at most 63 letters, digits and, between them, '-', '_' and '.'";
     private static final String NO_RESERVED_KEYS_RULE = "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))";
     private static final String RESERVED_KEY_MESSAGE = "the keys of holdfast.dev belong to the operator; remove them";
 
@@ -179,7 +180,8 @@ public record RedisNodeSetSpec(
      * A CEL suffix that limits a quantity's digits and exponent. It is checked first, because
      * {@code isQuantity('1e-999999999')} keeps the API server busy for minutes.
      */
-    private static final String QUANTITY_SIZE_CHECK_CEL = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
+    private static final String QUANTITY_SIZE_CHECK_CEL =
+            ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
 
     /** The default number of Redis nodes. */
     public static final int NODES = 3;
@@ -317,11 +319,15 @@ public record RedisNodeSetSpec(
     /** The requests and limits of a Redis container, as Kubernetes quantities by resource name. */
     public record Resources(
             @JsonPropertyDescription("What each Redis node requests.")
-            @ValidationRule(value = VALID_QUANTITIES_RULE, message = "write amounts such as 100m for cpu and 128Mi for memory")
+            @ValidationRule(
+                    value = VALID_QUANTITIES_RULE,
+                    message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> requests,
 
             @JsonPropertyDescription("The most that each Redis node may use.")
-            @ValidationRule(value = VALID_QUANTITIES_RULE, message = "write amounts such as 100m for cpu and 128Mi for memory")
+            @ValidationRule(
+                    value = VALID_QUANTITIES_RULE,
+                    message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> limits) {
         private static final String VALID_QUANTITIES_RULE =
                 "self.all(name, self[name]" + QUANTITY_SIZE_CHECK_CEL + " && isQuantity(self[name]))";
@@ -401,7 +407,8 @@ public record RedisNodeSetSpec(
             message =
                     "a Redis node that the operator runs needs credentialsSecret; name a Secret with username and password")
     @ValidationRule(
-            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !" + External.OPERATOR_RUNS_ANY_NODE_CEL,
+            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !"
+                    + External.OPERATOR_RUNS_ANY_NODE_CEL,
             message = "tls never changes if the operator runs a Redis node; make a new node set")
     @ValidationRule(
             value = "has(self.clusters) == has(oldSelf.clusters)",
@@ -438,8 +445,8 @@ public record RedisNodeSetSpec(
                     optionalOldSelf = true,
                     message = "write one host:port in each entry of the list, without spaces and line breaks")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "e.matches('://|[@,;[:space:]]') || e.matches(r'^(" + HOST_REGEX + "):" + PORT_REGEX
-                            + "$'))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "e.matches('://|[@,;[:space:]]') || e.matches(r'^("
+                            + HOST_REGEX + "):" + PORT_REGEX + "$'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port, such as redis-a.example.com:6379 or [fd00::1]:6379, with a port from 1 to 65535 and no database")
@@ -506,7 +513,8 @@ public record RedisNodeSetSpec(
         private static final String EACH_ENDPOINT_ON_CREATE_CEL = "oldSelf.hasValue() || self.all(e, ";
 
         /** The regular expression for a host name, an IPv4 address, or an IPv6 address with or without brackets. */
-        static final String HOST_REGEX = "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
+        static final String HOST_REGEX =
+                "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
 
         /** The regular expression for a port from 1 to 65535. */
         static final String PORT_REGEX =

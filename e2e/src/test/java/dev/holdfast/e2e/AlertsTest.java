@@ -25,7 +25,9 @@ class AlertsTest {
 
         assertThat(Alert.all()).hasSizeGreaterThan(10).allSatisfy(alert -> {
             assertThat(alert.query().series()).as(alert.name()).isNotEmpty();
-            assertThat(alert.query().findUnknownNames(reference)).as(alert.name()).isEmpty();
+            assertThat(alert.query().findUnknownNames(reference))
+                    .as(alert.name())
+                    .isEmpty();
         });
     }
 

@@ -78,7 +78,9 @@ class CeleryBeatE2eTest extends NamespacePerExample {
         strike.at(holder);
         beat.awaitSteps(_ -> true);
         measurements.add(event, beat.longestGapSince(holder));
-        assertThat(beat.overlappingSteps()).as("%s: %s", Leaders.VIOLATION_LABEL, event).isEmpty();
+        assertThat(beat.overlappingSteps())
+                .as("%s: %s", Leaders.VIOLATION_LABEL, event)
+                .isEmpty();
     }
 
     private void freezeSidecar(NodeShell shell, Step holder) {

@@ -33,7 +33,9 @@ class ChartCertificateTest {
 
     @Test
     void operatorCreatesTheCertificateByDefault() {
-        var pod = RenderedChart.chart().manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
+        var pod = RenderedChart.chart()
+                .manifest("Deployment", "holdfast-operator")
+                .at("/spec/template/spec");
 
         assertThat(RenderedChart.chart().names("Certificate")).isEmpty();
         assertThat(pod.at("/volumes").findValuesAsText("name")).isEmpty();
@@ -47,7 +49,10 @@ class ChartCertificateTest {
         var leaf = manifests.manifest("Certificate", "holdfast-webhook").at("/spec");
 
         assertThat(manifests.names("Issuer")).containsExactlyInAnyOrder("holdfast-webhook-root", "holdfast-webhook-ca");
-        assertThat(manifests.manifest("Issuer", "holdfast-webhook-root").at("/spec").toString())
+        assertThat(manifests
+                        .manifest("Issuer", "holdfast-webhook-root")
+                        .at("/spec")
+                        .toString())
                 .isEqualTo("{\"selfSigned\":{}}");
         assertThat(authority.at("/isCA").asBoolean()).isTrue();
         assertThat(authority.at("/issuerRef/name").asText()).isEqualTo("holdfast-webhook-root");
@@ -112,12 +117,17 @@ class ChartCertificateTest {
                         "holdfast-operator-webhook",
                         "holdfast-sidecar",
                         "holdfast-view");
-        assertThat(manifests.manifest("ClusterRole", "holdfast-operator-webhook").has("rules"))
+        assertThat(manifests
+                        .manifest("ClusterRole", "holdfast-operator-webhook")
+                        .has("rules"))
                 .isFalse();
         assertThat(manifests.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder(
                         "holdfast-operator", "holdfast-operator-machines", "holdfast-operator-namespaces");
-        assertThat(manifests.manifest("Role", "holdfast-operator-own").at("/rules").findValues("resources"))
+        assertThat(manifests
+                        .manifest("Role", "holdfast-operator-own")
+                        .at("/rules")
+                        .findValues("resources"))
                 .extracting(resources -> resources.path(0).asText())
                 .containsExactly("leases", "redisnodesets", "redisnodesets");
     }

@@ -91,7 +91,9 @@ class ChartTest {
 
     @Test
     void meetsPodSecurityRestricted() {
-        var pod = RenderedChart.chart().manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
+        var pod = RenderedChart.chart()
+                .manifest("Deployment", "holdfast-operator")
+                .at("/spec/template/spec");
         var container = pod.at("/containers/0/securityContext");
 
         assertThat(pod.at("/securityContext/runAsNonRoot").asBoolean()).isTrue();
@@ -122,7 +124,8 @@ class ChartTest {
         assertThat(watched.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder(
                         "holdfast-operator-machines", "holdfast-operator-namespaces", "holdfast-operator-webhook");
-        assertThat(watched.manifest("ClusterRole", "holdfast-operator-namespaces").at("/rules"))
+        assertThat(watched.manifest("ClusterRole", "holdfast-operator-namespaces")
+                        .at("/rules"))
                 .singleElement()
                 .asString()
                 .contains("\"resourceNames\":[\"a\"]", "\"verbs\":[\"get\"]");
@@ -138,7 +141,8 @@ class ChartTest {
     @Test
     void rolesHaveNoWildcardsAndCannotEscalate() {
         var roles = Stream.concat(
-                        RenderedChart.chart().ofKind("ClusterRole").stream(), RenderedChart.chart().ofKind("Role").stream())
+                        RenderedChart.chart().ofKind("ClusterRole").stream(),
+                        RenderedChart.chart().ofKind("Role").stream())
                 .toList();
 
         assertThat(roles)
@@ -156,8 +160,9 @@ class ChartTest {
 
     @Test
     void neverInjectsIntoItsOwnNamespace() {
-        var webhook =
-                RenderedChart.chart().manifest("MutatingWebhookConfiguration", "holdfast").at("/webhooks/0");
+        var webhook = RenderedChart.chart()
+                .manifest("MutatingWebhookConfiguration", "holdfast")
+                .at("/webhooks/0");
 
         assertThat(webhook.at("/namespaceSelector/matchExpressions/0/values").toString())
                 .isEqualTo("[\"kube-system\",\"kube-node-lease\",\"" + OWN + "\"]");
@@ -178,7 +183,8 @@ class ChartTest {
     void networkPolicyAllowsThePortsOfTheOperator() {
         assertThat(RenderedChart.chart().names("NetworkPolicy")).isEmpty();
 
-        var policy = RenderedChart.chart("operator.networkPolicy.enabled", "true").manifest("NetworkPolicy", "holdfast-operator");
+        var policy = RenderedChart.chart("operator.networkPolicy.enabled", "true")
+                .manifest("NetworkPolicy", "holdfast-operator");
         var operator = RenderedChart.chart().manifest("Deployment", "holdfast-operator");
 
         assertThat(policy.at("/spec/podSelector/matchLabels")).isEqualTo(operator.at("/spec/selector/matchLabels"));

@@ -94,7 +94,8 @@ class DashboardTest {
             var query = ASKED.matcher(variable.at("/query/query").asText());
             if (query.matches()) {
                 asked++;
-                assertThat(new Query(query.group(1)).findUnknownNames(reference)).isEmpty();
+                assertThat(new Query(query.group(1)).findUnknownNames(reference))
+                        .isEmpty();
                 assertThat(query.group(2)).isEqualTo(variable.at("/name").asText());
             }
         }

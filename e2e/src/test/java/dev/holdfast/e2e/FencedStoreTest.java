@@ -32,7 +32,10 @@ class FencedStoreTest {
         assertThat(writes("""
                         till taken 7 a
                         till taken 7 b
-                        """).accepted().violations()).singleElement().asString().contains("one token, two pods");
+                        """).accepted().violations())
+                .singleElement()
+                .asString()
+                .contains("one token, two pods");
     }
 
     @Test

@@ -45,7 +45,9 @@ class FittedSidecarE2eTest extends NamespacePerExample {
 
         applyPod("first");
 
-        Site.eventually("the first pod listens on port 4040").ignoreExceptions().until(() -> kube.httpGet("first", 4040) != null);
+        Site.eventually("the first pod listens on port 4040")
+                .ignoreExceptions()
+                .until(() -> kube.httpGet("first", 4040) != null);
         assertThat(kube.exec("first", "app", "sh", "-c", "echo $no_proxy")).isEqualTo(".svc,127.0.0.1\n");
         assertThat(Kube.json(kube.exec("first", "app", "sh", "-c", "curl -sSf \"$LOCK_URL\""))
                         .path("held")

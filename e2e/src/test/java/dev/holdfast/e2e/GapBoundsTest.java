@@ -37,7 +37,8 @@ class GapBoundsTest {
     void failoverFailsIfItIsAMillisecondSlowerThanPromised(String event, long seconds) {
         long promised = seconds * 1000;
 
-        assertThat(failover(event, Competitor.HOLDFAST, promised).failureMessages()).isEmpty();
+        assertThat(failover(event, Competitor.HOLDFAST, promised).failureMessages())
+                .isEmpty();
         assertThat(failover(event, Competitor.HOLDFAST, promised + 1).failureMessages())
                 .containsExactly("%s, Holdfast: %d ms instead of gap ≤ %d s".formatted(event, promised + 1, seconds));
     }

@@ -107,7 +107,8 @@ class InvoiceWorkerE2eTest {
 
     @Test
     void anotherPodPaysIfTheHolderIsCutOff() {
-        Pod cut = handOver("the holder is cut off, another pays", holder -> shell.setNetworkConnected(holder, WORKER, false));
+        Pod cut = handOver(
+                "the holder is cut off, another pays", holder -> shell.setNetworkConnected(holder, WORKER, false));
         shell.setNetworkConnected(cut, WORKER, true);
     }
 

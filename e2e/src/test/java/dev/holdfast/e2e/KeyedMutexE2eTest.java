@@ -80,7 +80,9 @@ class KeyedMutexE2eTest {
                     assertThat(podOfToken.put(line.order() + line.token(), line.pod()))
                             .as("%s: another pod with the token of %s", Leaders.VIOLATION_LABEL, line)
                             .isNull();
-                    assertThat(line.token()).as(Leaders.VIOLATION_LABEL).isGreaterThan(earlier == null ? 0 : earlier.token());
+                    assertThat(line.token())
+                            .as(Leaders.VIOLATION_LABEL)
+                            .isGreaterThan(earlier == null ? 0 : earlier.token());
                 } else {
                     assertThat(line).isEqualTo(new Line(line.order(), "done", line.pod(), line.token()));
                     assertThat(earlier).isEqualTo(new Line(line.order(), "begun", line.pod(), line.token()));

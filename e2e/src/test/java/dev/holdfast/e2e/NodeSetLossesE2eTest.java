@@ -151,7 +151,9 @@ class NodeSetLossesE2eTest {
         shell.freezeApiServer(OUTAGE);
         Thread.sleep(OUTAGE.plusSeconds(1));
 
-        await("an answer").atMost(PATIENCE).until(() -> recorder.timeSinceLastHolder().compareTo(Payments.LEASE) < 0);
+        await("an answer")
+                .atMost(PATIENCE)
+                .until(() -> recorder.timeSinceLastHolder().compareTo(Payments.LEASE) < 0);
         assertThat(payments.holder()).isEqualTo(before);
         assertThat(payments.lock().at("/status/transitions").asLong()).isEqualTo(transitions);
     }

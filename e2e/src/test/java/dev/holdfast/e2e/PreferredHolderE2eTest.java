@@ -1,7 +1,7 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.Site.machineOf;
 import static dev.holdfast.e2e.Site.eventually;
+import static dev.holdfast.e2e.Site.machineOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;

@@ -43,8 +43,9 @@ class SharedMemoryE2eTest extends NamespacePerExample {
 
         for (String pod : pods) {
             Site.eventually("the restart in " + pod).until(() -> sidecarRestarts(pod) == 1);
-            JsonNode first =
-                    Site.eventually("the next sidecar in " + pod).ignoreExceptions().until(() -> state(pod), _ -> true);
+            JsonNode first = Site.eventually("the next sidecar in " + pod)
+                    .ignoreExceptions()
+                    .until(() -> state(pod), _ -> true);
             assertThat(first.path("fencingToken").asLong())
                     .as("the token in %s", pod)
                     .isEqualTo(pod.equals("truncated") ? Long.valueOf(0) : tokens.get(pod));

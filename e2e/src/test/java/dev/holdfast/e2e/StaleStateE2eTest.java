@@ -231,7 +231,9 @@ class StaleStateE2eTest {
 
     /** Checks that the old holder does not take the lock back when it returns. */
     private void assertStaysShown() {
-        await("three ready pods").atMost(PATIENCE).until(() -> workload.readyPods().size() == 3);
+        await("three ready pods")
+                .atMost(PATIENCE)
+                .until(() -> workload.readyPods().size() == 3);
         awaitOneShown();
         List<String> holding = workload.ofRevision(1).stream()
                 .filter(pod -> workload.stateIn(pod).path("held").asBoolean())

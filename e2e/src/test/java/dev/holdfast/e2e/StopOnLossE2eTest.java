@@ -92,8 +92,7 @@ class StopOnLossE2eTest extends NamespacePerExample {
             kube.setSchedulable(false); // The Job would keep its lock if the nodes returned at once.
             try {
                 redis.pods()
-                        .forEach(
-                                node -> operator.forceDelete(node.getMetadata().getName()));
+                        .forEach(node -> operator.forceDelete(node.getMetadata().getName()));
                 awaitPhase("first", "Failed");
             } finally {
                 kube.setSchedulable(true);
@@ -120,7 +119,9 @@ class StopOnLossE2eTest extends NamespacePerExample {
                 .first()
                 .returns(1, ContainerStatus::getRestartCount);
         assertThat(pod("first").getStatus().getPhase()).isEqualTo("Running");
-        assertThat(pod("second").getStatus().getPhase()).as(Leaders.VIOLATION_LABEL).isEqualTo("Pending");
+        assertThat(pod("second").getStatus().getPhase())
+                .as(Leaders.VIOLATION_LABEL)
+                .isEqualTo("Pending");
     }
 
     /** Returns when the first Job works and the second one waits, on another machine. */

@@ -130,7 +130,8 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
         for (int port : ports) {
             endpoints.append("\"redis.%s.svc:%d\", ".formatted(name(), port));
         }
-        applyNodeSet(name, "maxLeaseDuration: %ds, external: {endpoints: [%s]}".formatted(maxLease.toSeconds(), endpoints));
+        applyNodeSet(
+                name, "maxLeaseDuration: %ds, external: {endpoints: [%s]}".formatted(maxLease.toSeconds(), endpoints));
     }
 
     /** Applies an admission policy that refuses the updates of a resource in this namespace, if they match a CEL expression. */

@@ -324,7 +324,8 @@ final class AlertScenarios {
     }
 
     private static AlertScenario leaseTooLong() {
-        return AlertScenario.of("long-lease", "HoldfastLockNotReady").given(it -> it.applyLock("work", "leaseDuration: 5m"));
+        return AlertScenario.of("long-lease", "HoldfastLockNotReady")
+                .given(it -> it.applyLock("work", "leaseDuration: 5m"));
     }
 
     private static AlertScenario missingRedisImage() {

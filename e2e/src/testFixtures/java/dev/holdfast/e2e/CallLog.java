@@ -27,7 +27,10 @@ record CallLog(List<Call> calls) {
      * @param leader the pod that answered as the leader; null if there was no answer, or the pod does not lead
      */
     record Call(
-            long startMillis, long endMillis, int status, @Nullable Leader leader) {}
+            long startMillis,
+            long endMillis,
+            int status,
+            @Nullable Leader leader) {}
 
     /** Reads the calls of service-caller.pl to one of its targets. */
     static CallLog parse(Stream<String> lines, String target) {
@@ -78,7 +81,8 @@ record CallLog(List<Call> calls) {
 
     /** Returns the longest time without an answer of a leader, from the first such answer to the end of the log. */
     Duration longestGap() {
-        List<Long> answered = new ArrayList<>(callsServedByLeader().map(Call::endMillis).toList());
+        List<Long> answered =
+                new ArrayList<>(callsServedByLeader().map(Call::endMillis).toList());
         if (answered.isEmpty()) {
             throw new IllegalStateException("no leader ever answered in " + calls.size() + " calls");
         }

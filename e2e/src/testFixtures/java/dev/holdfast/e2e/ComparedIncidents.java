@@ -96,7 +96,11 @@ final class ComparedIncidents {
                                 site -> site.shell().freezeApiServer(OUTAGE_DURATION))
                         .withBounds(GapBounds.UNDISTURBED)
                         .withAims(GAP.atMost(0.5)),
-                ofSite("silent", "the pods' connections to the API server go silent", APART, Site::blackholeApiServerConnections)
+                ofSite(
+                                "silent",
+                                "the pods' connections to the API server go silent",
+                                APART,
+                                Site::blackholeApiServerConnections)
                         .withBounds(GapBounds.UNDISTURBED)
                         .withAims(GAP.atMost(0.5)),
                 of("silent-service", "the same, and the holder is deleted (the gap of its Service)", trial -> {
@@ -206,7 +210,9 @@ final class ComparedIncidents {
 
     private static Consumer<Trial> whileBusy(Consumer<Site> prepare, Consumer<Trial> event) {
         return trial -> {
-            trial.site().injectSharedFault(prepare.andThen(BusyLoops::start).andThen(_ -> Site.sleep(Duration.ofSeconds(7))));
+            trial.site()
+                    .injectSharedFault(
+                            prepare.andThen(BusyLoops::start).andThen(_ -> Site.sleep(Duration.ofSeconds(7))));
             event.accept(trial);
         };
     }

@@ -26,7 +26,11 @@ record Drain(Kube kube, KubernetesClient clientWithoutRetries) implements AutoCl
 
     /** Returns whether the eviction was accepted. A disruption budget that allows no disruption refuses it. */
     boolean evict(String pod) {
-        return clientWithoutRetries.pods().inNamespace(kube.namespace()).withName(pod).evict();
+        return clientWithoutRetries
+                .pods()
+                .inNamespace(kube.namespace())
+                .withName(pod)
+                .evict();
     }
 
     /** Retries the eviction until it is accepted, and waits until the pod is gone. */

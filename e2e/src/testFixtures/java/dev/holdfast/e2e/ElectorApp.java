@@ -54,10 +54,12 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 metadata: {name: %1$s-keys, labels: {trial: %1$s}}
                 spec: {mode: Mutex%2$s}
                 """.formatted(
-                name,
-                traits.contains(Trait.FULL_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
-                traits.contains(Trait.SERVES_TRAFFIC) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "",
-                lockDelay());
+                        name,
+                        traits.contains(Trait.FULL_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
+                        traits.contains(Trait.SERVES_TRAFFIC)
+                                ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}"
+                                : "",
+                        lockDelay());
         return competitor.hasSidecar() ? locks : """
                 apiVersion: rbac.authorization.k8s.io/v1
                 kind: Role

@@ -220,7 +220,9 @@ final class ExposedLocks {
     }
 
     void assertNeverDegraded(String lock) {
-        assertThat(degradedMessages.get(lock)).as("the condition Degraded of " + lock).isNull();
+        assertThat(degradedMessages.get(lock))
+                .as("the condition Degraded of " + lock)
+                .isNull();
     }
 
     static ConditionFactory eventually(String what) {

@@ -45,7 +45,9 @@ record FencedStore(Kube kube) {
 
         /** Returns the token of the last accepted write, or 0. */
         long token() {
-            return accepted.inOrder().isEmpty() ? 0 : accepted.inOrder().getLast().token();
+            return accepted.inOrder().isEmpty()
+                    ? 0
+                    : accepted.inOrder().getLast().token();
         }
     }
 

@@ -75,6 +75,8 @@ final class GapBounds {
      * wait for its rest. The kubelet's report usually ends that wait, but nothing limits how late it comes.
      */
     static Limit killedAfter(int graceSeconds) {
-        return graceSeconds < MAX_VALIDITY_SECONDS ? BEYOND.atMost(MAX_VALIDITY_SECONDS - graceSeconds + FAILOVER_SECONDS) : KILLED;
+        return graceSeconds < MAX_VALIDITY_SECONDS
+                ? BEYOND.atMost(MAX_VALIDITY_SECONDS - graceSeconds + FAILOVER_SECONDS)
+                : KILLED;
     }
 }

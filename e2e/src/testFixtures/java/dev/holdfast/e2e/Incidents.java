@@ -6,8 +6,8 @@ import static dev.holdfast.e2e.Figure.SERVICE;
 import static dev.holdfast.e2e.Figure.UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.e2e.Timeline.PollResult;
 import dev.holdfast.e2e.Timeline.Heartbeat;
+import dev.holdfast.e2e.Timeline.PollResult;
 import dev.holdfast.e2e.TrialApp.Revision;
 import dev.holdfast.e2e.TrialApp.Trait;
 import dev.holdfast.e2e.WorkLog.Step;
@@ -285,7 +285,8 @@ final class Incidents {
         trial.awaitLog(
                 "an answer of the next sidecar",
                 log -> log.heartbeatsOf(trial.initialHolder().pod()).stream()
-                        .anyMatch(heartbeat -> heartbeat.at().isAfter(killed) && heartbeat.answer() != PollResult.UNANSWERED));
+                        .anyMatch(heartbeat ->
+                                heartbeat.at().isAfter(killed) && heartbeat.answer() != PollResult.UNANSWERED));
         Site.eventually("the id of the next sidecar")
                 .until(() -> trial.initialHolderPod().getStatus().getInitContainerStatuses().stream()
                         .anyMatch(sidecar -> sidecar.getRestartCount() > 0
@@ -337,7 +338,8 @@ final class Incidents {
         assertThat(timeline.work().leaders().inOrder()).as("the holders").containsExactly(trial.initialHolder());
         assertThat(timeline.heartbeatsOf(trial.initialHolder().pod()))
                 .as("refusals to the holder")
-                .noneMatch(heartbeat -> heartbeat.at().isAfter(trial.began()) && heartbeat.answer() == PollResult.REFUSED);
+                .noneMatch(
+                        heartbeat -> heartbeat.at().isAfter(trial.began()) && heartbeat.answer() == PollResult.REFUSED);
     }
 
     private static void nextBeginsAfterTheKill(Trial trial, Timeline timeline) {

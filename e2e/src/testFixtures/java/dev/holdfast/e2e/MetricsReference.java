@@ -21,7 +21,8 @@ import java.util.regex.Pattern;
  */
 record MetricsReference(Map<String, String> types, Map<String, Set<String>> labels, Map<String, Set<String>> values) {
 
-    private static final Pattern DECISION_ROW_PATTERN = Pattern.compile("(?m)^\\| `(inject|skip|deny)` \\| `([a-z-]+)` \\|");
+    private static final Pattern DECISION_ROW_PATTERN =
+            Pattern.compile("(?m)^\\| `(inject|skip|deny)` \\| `([a-z-]+)` \\|");
     private static final String ADMISSIONS_METRIC = "holdfast_admissions_total";
 
     static MetricsReference read() throws IOException {
@@ -44,7 +45,8 @@ record MetricsReference(Map<String, String> types, Map<String, Set<String>> labe
         for (var row : DECISION_ROW_PATTERN.matcher(injection).results().toList()) {
             values.computeIfAbsent("decision " + ADMISSIONS_METRIC, _ -> new HashSet<>())
                     .add(row.group(1));
-            values.computeIfAbsent("reason " + ADMISSIONS_METRIC, _ -> new HashSet<>()).add(row.group(2));
+            values.computeIfAbsent("reason " + ADMISSIONS_METRIC, _ -> new HashSet<>())
+                    .add(row.group(2));
         }
         return new MetricsReference(types, labels, values);
     }

@@ -28,7 +28,8 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     static final String FOLDER = "/var/tmp/holdfast-e2e";
 
     private static final String NAME = "node-shell";
-    private static final String FIND_API_SERVERS_COMMAND = "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
+    private static final String FIND_API_SERVERS_COMMAND =
+            "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
 
     /**
      * Does the same as {@code ip link set dev … up} or {@code down}, for images without {@code ip}. The ioctls are

@@ -58,8 +58,9 @@ record Outbox(Kube kube) {
 
     /** Waits until all messages that exist now are sent. Fails if the example's verify.sql finds an error. */
     void awaitSent() {
-        long newest =
-                eventually("a message").ignoreException(IllegalStateException.class).until(this::newestMessage, id -> id > 0);
+        long newest = eventually("a message")
+                .ignoreException(IllegalStateException.class)
+                .until(this::newestMessage, id -> id > 0);
         eventually("messages up to " + newest + " are sent")
                 .until(() -> queryNumber("SELECT count(*) FROM outbox WHERE id <= " + newest) == 0);
         String verify = Manifests.read(Project.read(Project.ROOT.resolve("examples/outbox/sql.yaml")))

@@ -26,7 +26,8 @@ record PublicNames(Path root) {
             List.of("redlock", "crds", "clients/java", "clients/jdbc", "clients/shedlock", "clients/spring");
 
     /** The keys of a schema whose own keys or elements are names. */
-    private static final Set<String> KEYS_CONTAINING_NAMES = Set.of("paths", "parameters", "responses", "properties", "enum");
+    private static final Set<String> KEYS_CONTAINING_NAMES =
+            Set.of("paths", "parameters", "responses", "properties", "enum");
 
     SortedSet<String> all() {
         return Stream.of(
@@ -99,7 +100,8 @@ record PublicNames(Path root) {
         return children.entrySet().stream().flatMap(child -> {
             String name = child.getKey().equals("properties") ? path : path + " " + child.getKey();
             return Stream.concat(
-                    Stream.of(name).filter(_ -> KEYS_CONTAINING_NAMES.contains(key)), names(name, child.getKey(), child.getValue()));
+                    Stream.of(name).filter(_ -> KEYS_CONTAINING_NAMES.contains(key)),
+                    names(name, child.getKey(), child.getValue()));
         });
     }
 

@@ -65,7 +65,8 @@ final class RunningChart implements AutoCloseable {
                 .output();
         upgrade(values, "--install", "--create-namespace", "--wait");
         kubectl("", "label nodes --all --overwrite " + NODE_LABEL + "=all").orThrow();
-        kubectlInOperatorNamespace("create secret tls %s --cert=%s/tls.crt --key=%2$s/tls.key".formatted(CERTIFICATE_SECRET, folder))
+        kubectlInOperatorNamespace("create secret tls %s --cert=%s/tls.crt --key=%2$s/tls.key"
+                        .formatted(CERTIFICATE_SECRET, folder))
                 .orThrow();
         kubectl(Project.read(OBJECTS), "apply -f -").orThrow();
     }
@@ -130,7 +131,8 @@ final class RunningChart implements AutoCloseable {
 
     /** Returns a WhenHeld pod as the API server admits it in a dry run, or nothing if it refuses the pod. */
     List<JsonNode> newPod() {
-        CommandResult run = dryRun(SHOP_NAMESPACE, pod("new", INJECT_LABEL, "holdfast.dev/start: WhenHeld"), " -o json");
+        CommandResult run =
+                dryRun(SHOP_NAMESPACE, pod("new", INJECT_LABEL, "holdfast.dev/start: WhenHeld"), " -o json");
         // Warnings come before the object.
         return run.succeeded()
                 ? List.of(Kube.json(run.output().substring(run.output().indexOf("{\n"))))
@@ -228,13 +230,14 @@ final class RunningChart implements AutoCloseable {
     List<String> passwordChange() {
         if (!hasRequestedPassword) {
             hasRequestedPassword = true;
-            kubectlInOperatorNamespace("annotate rns cluster holdfast.dev/rotate-credentials=once").orThrow();
+            kubectlInOperatorNamespace("annotate rns cluster holdfast.dev/rotate-credentials=once")
+                    .orThrow();
             kubectlInOperatorNamespace("wait rns cluster --timeout=1m --for=condition=UpToDate=False")
                     .orThrow();
         }
         String set = object("rns", "cluster");
-        String secret =
-                kubectl("", "get secret holdfast-cluster -o yaml -n " + SHOP_NAMESPACE).output();
+        String secret = kubectl("", "get secret holdfast-cluster -o yaml -n " + SHOP_NAMESPACE)
+                .output();
         boolean isComplete = secret.contains("rotate-credentials: once") && set.contains("AllReplaced");
         return List.of(isComplete ? "complete" : set);
     }
@@ -253,13 +256,16 @@ final class RunningChart implements AutoCloseable {
     }
 
     List<String> droppedNamespace() {
-        boolean isRefused = !dryRun(UNWATCHED_NAMESPACE, pod("new", INJECT_LABEL, ""), "").succeeded();
+        boolean isRefused =
+                !dryRun(UNWATCHED_NAMESPACE, pod("new", INJECT_LABEL, ""), "").succeeded();
         boolean isNamed = checkProblems(UNWATCHED_NAMESPACE).toString().contains("watchNamespaces");
         return List.of((isRefused ? "refused" : "admitted") + (isNamed ? ", and check names watchNamespaces" : ""));
     }
 
     List<String> sharedSet() {
-        return List.of(json("get rns shared -n " + EXTERNAL_SET_NAMESPACE).path("status").toString());
+        return List.of(json("get rns shared -n " + EXTERNAL_SET_NAMESPACE)
+                .path("status")
+                .toString());
     }
 
     List<String> dashboard() {
@@ -268,7 +274,9 @@ final class RunningChart implements AutoCloseable {
 
     List<String> workloadPatchesStatus() {
         String patch = "patch pod holder --subresource=status --dry-run=server -p {\"status\":{\"message\":\"a\"}}";
-        return List.of(kubectl("", patch + " -n " + SHOP_NAMESPACE + " --as=system:serviceaccount:" + SHOP_NAMESPACE + ":default")
+        return List.of(kubectl(
+                        "",
+                        patch + " -n " + SHOP_NAMESPACE + " --as=system:serviceaccount:" + SHOP_NAMESPACE + ":default")
                 .output());
     }
 
@@ -293,12 +301,13 @@ final class RunningChart implements AutoCloseable {
                 kind: RedisNodeSet
                 metadata: {name: foreign}
                 spec: {external: {endpoints: ["redis.%s.svc:6379"], credentialsSecret: login}}
-                """.formatted(EXTERNAL_SET_NAMESPACE), " --as=author").output());
+                """.formatted(EXTERNAL_SET_NAMESPACE), " --as=author")
+                .output());
     }
 
     List<String> deletionOfUsedSet() {
-        return List.of(
-                kubectl("", "delete rns shared --dry-run=server -n " + EXTERNAL_SET_NAMESPACE).output());
+        return List.of(kubectl("", "delete rns shared --dry-run=server -n " + EXTERNAL_SET_NAMESPACE)
+                .output());
     }
 
     List<String> podWithoutLabel() {

@@ -69,8 +69,8 @@ final class Shop implements AutoCloseable {
     /** Starts four customers, two for each of the orders 1 and 2. The application must have created its tables. */
     void startCustomers() {
         database.rows(STALL_SQL);
-        String script =
-                PAY_SCRIPT + "for order in 1 1 2 2; do while sleep 0.3; do pay %s $order 1; done & done; wait".formatted(APP);
+        String script = PAY_SCRIPT
+                + "for order in 1 1 2 2; do while sleep 0.3; do pay %s $order 1; done & done; wait".formatted(APP);
         kube.apply("""
                 apiVersion: v1
                 kind: Pod
@@ -147,7 +147,8 @@ final class Shop implements AutoCloseable {
     }
 
     private static String roundOf(String time) {
-        return "floor((extract(epoch FROM %s) * 1000 + %d) / %d)".formatted(time, SCHEDULER_TOLERANCE_MILLIS, SCHEDULE_PERIOD_MILLIS);
+        return "floor((extract(epoch FROM %s) * 1000 + %d) / %d)"
+                .formatted(time, SCHEDULER_TOLERANCE_MILLIS, SCHEDULE_PERIOD_MILLIS);
     }
 
     /** Returns the stored runs of {@code report}, or of the provider {@code holdfast} or {@code jdbc}, in order. */

@@ -121,7 +121,8 @@ final class Site implements AutoCloseable {
 
     /** Deletes replicas of the operator until the leader is on a machine that may break, and the other one is not there. */
     String machineWithOperatorLeader() {
-        return eventually("a leader of the operator on a machine of its own").until(this::placeLeader, it -> !it.isEmpty());
+        return eventually("a leader of the operator on a machine of its own")
+                .until(this::placeLeader, it -> !it.isEmpty());
     }
 
     private String placeLeader() {

@@ -61,7 +61,9 @@ record Timeline(WorkLog work, List<Heartbeat> heartbeats) {
     }
 
     List<Heartbeat> heartbeatsOf(String pod) {
-        return heartbeats.stream().filter(heartbeat -> heartbeat.pod.equals(pod)).toList();
+        return heartbeats.stream()
+                .filter(heartbeat -> heartbeat.pod.equals(pod))
+                .toList();
     }
 
     /** The sum of all pauses, and at least the longest time between two steps. */

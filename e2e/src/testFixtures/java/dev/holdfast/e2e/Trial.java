@@ -184,8 +184,10 @@ final class Trial implements AutoCloseable {
 
     /** Starts the measurement. */
     void startMeasurement() {
-        eventually("the Service of " + name() + " before the event").until(() -> isBehindService(initialHolder().pod()));
-        victim.ifPresent(machine -> assertThat(Site.machineOf(initialHolderPod())).isEqualTo(machine));
+        eventually("the Service of " + name() + " before the event")
+                .until(() -> isBehindService(initialHolder().pod()));
+        victim.ifPresent(
+                machine -> assertThat(Site.machineOf(initialHolderPod())).isEqualTo(machine));
         if (app.traits().contains(Trait.SERVES_TRAFFIC)) {
             caller = Optional.of(ServiceCaller.of(kube, name()));
         }
@@ -204,7 +206,9 @@ final class Trial implements AutoCloseable {
     void awaitNextHolder() {
         awaitLog(
                 "the next holder",
-                log -> log.work().steps().stream().anyMatch(step -> step.leader().token() > initialHolder().token()));
+                log -> log.work().steps().stream()
+                        .anyMatch(
+                                step -> step.leader().token() > initialHolder().token()));
     }
 
     /** Waits until the first holder's application has started again, and work goes on. */

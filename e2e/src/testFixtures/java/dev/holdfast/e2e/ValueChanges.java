@@ -29,7 +29,8 @@ final class ValueChanges {
                                 .flatMap(List::stream)
                                 .toList()),
                 new Batch("the cluster's Redis, and values that override others", Result.KEPT, overriding()),
-                new Batch("older names of what the cluster's Redis cannot take", Result.REVERTED, rejectedLegacyValues()),
+                new Batch(
+                        "older names of what the cluster's Redis cannot take", Result.REVERTED, rejectedLegacyValues()),
                 new Batch("an own certificate, on the host's network", Result.REVERTED, network()),
                 new Batch(
                         "no Redis for the cluster",
@@ -64,13 +65,25 @@ final class ValueChanges {
         var affinity = operatorPods("/spec/affinity");
         var networkPolicy = object("networkpolicy", OPERATOR);
         return List.of(
-                row("operator.image.pullPolicy", "Never", operatorPods(CONTAINER_POINTER + "/imagePullPolicy"), "Never"),
+                row(
+                        "operator.image.pullPolicy",
+                        "Never",
+                        operatorPods(CONTAINER_POINTER + "/imagePullPolicy"),
+                        "Never"),
                 row("operator.logLevel", "WARN", RunningChart::operatorLogLevels, "no INFO"),
                 row("operator.resources.requests", "{cpu: 51m}", operatorPods(CONTAINER_POINTER + "/resources"), "51m"),
-                row("operator.resources.limits", "{memory: 400Mi}", operatorPods(CONTAINER_POINTER + "/resources"), "400Mi"),
+                row(
+                        "operator.resources.limits",
+                        "{memory: 400Mi}",
+                        operatorPods(CONTAINER_POINTER + "/resources"),
+                        "400Mi"),
                 row("operator.podDisruptionBudget", "false", object("pdb", OPERATOR), MISSING),
                 row("operator.priorityClassName", RunningChart.PRIORITY_CLASS, operatorPods("/spec/priority"), "1234"),
-                row("operator.nodeSelector", NODE_SELECTOR, operatorPods("/spec/nodeSelector"), RunningChart.NODE_LABEL),
+                row(
+                        "operator.nodeSelector",
+                        NODE_SELECTOR,
+                        operatorPods("/spec/nodeSelector"),
+                        RunningChart.NODE_LABEL),
                 row("operator.tolerations", toleration("own"), operatorPods("/spec/tolerations"), "\"own\""),
                 row("operator.affinity.nodeAffinity", preferred.formatted(71, nodes), affinity, "71"),
                 row(
@@ -140,7 +153,11 @@ final class ValueChanges {
                         "lacks"),
                 row("monitoring.prometheusRule.runbooks", "https://wiki.example/a", rule, "https://wiki.example/a#"),
                 row("monitoring.dashboard.enabled", "true", dashboard, "holdfast-dashboard"),
-                row("monitoring.dashboard.namespace", RunningChart.SHOP_NAMESPACE, dashboard, RunningChart.SHOP_NAMESPACE),
+                row(
+                        "monitoring.dashboard.namespace",
+                        RunningChart.SHOP_NAMESPACE,
+                        dashboard,
+                        RunningChart.SHOP_NAMESPACE),
                 row("monitoring.dashboard.labels", "{boards: all}", dashboard, "\"boards\":\"all\""),
                 row("monitoring.dashboard.annotations", "{folder: locks}", dashboard, "\"folder\":\"locks\""));
     }
@@ -178,7 +195,11 @@ final class ValueChanges {
                 row("clusterNodeSet.imagePullSecrets", "[for-redis]", redisPods("/spec/imagePullSecrets"), "for-redis"),
                 row("clusterNodeSet.resources.requests", "{cpu: 22m}", resources, "22m"),
                 row("clusterNodeSet.resources.limits", "{ephemeral-storage: 102Mi}", resources, "102Mi"),
-                row("clusterNodeSet.scheduling.nodeSelector", NODE_SELECTOR, redisPods("/spec"), RunningChart.NODE_LABEL),
+                row(
+                        "clusterNodeSet.scheduling.nodeSelector",
+                        NODE_SELECTOR,
+                        redisPods("/spec"),
+                        RunningChart.NODE_LABEL),
                 row("clusterNodeSet.scheduling.tolerations", toleration("taint"), redisPods("/spec"), "\"taint\""),
                 row(
                         "clusterNodeSet.scheduling.priorityClassName",

@@ -263,17 +263,20 @@ final class Workers {
 
     /** Waits until the lock's status and Service name this holder, and no other pod claims the lock. */
     void awaitHolderPublished(Leader holder) {
-        await("Kubernetes shows " + holder).atMost(AWAIT_TIMEOUT).pollInterval(POLL_INTERVAL).untilAsserted(() -> {
-            Workload shown = new Workload(kube, name, Map.of());
-            JsonNode status = shown.lock().at("/status/holder");
-            assertThat(new Leader(
-                            status.path("pod").asText(),
-                            status.path("fencingToken").asLong()))
-                    .isEqualTo(holder);
-            assertThat(shown.holders()).containsExactly(holder.pod());
-            assertThat(shown.endpoints()).containsExactly(holder.pod());
-            assertThat(shown.readyPods()).contains(holder.pod());
-        });
+        await("Kubernetes shows " + holder)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
+                .untilAsserted(() -> {
+                    Workload shown = new Workload(kube, name, Map.of());
+                    JsonNode status = shown.lock().at("/status/holder");
+                    assertThat(new Leader(
+                                    status.path("pod").asText(),
+                                    status.path("fencingToken").asLong()))
+                            .isEqualTo(holder);
+                    assertThat(shown.holders()).containsExactly(holder.pod());
+                    assertThat(shown.endpoints()).containsExactly(holder.pod());
+                    assertThat(shown.readyPods()).contains(holder.pod());
+                });
     }
 
     private String url() {

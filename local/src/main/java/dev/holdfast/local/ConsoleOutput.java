@@ -20,7 +20,12 @@ record ConsoleOutput(PrintStream out, boolean isTerminal, boolean usesColor, boo
         var noColour = System.getenv("NO_COLOR");
         boolean usesColor = isTerminal && (noColour == null || noColour.isEmpty());
         boolean supportsUnicode = System.out.charset().newEncoder().canEncode("✓✗");
-        return new ConsoleOutput(System.out, isTerminal, usesColor, supportsUnicode, parseColumns(System.getProperty("holdfast.columns")));
+        return new ConsoleOutput(
+                System.out,
+                isTerminal,
+                usesColor,
+                supportsUnicode,
+                parseColumns(System.getProperty("holdfast.columns")));
     }
 
     private static int parseColumns(@Nullable String text) {

@@ -144,7 +144,10 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                 List.copyOf(shortenedSets.values()),
                 locks.stream()
                         .map(lock -> new DeclaredLock(
-                                lock.name(), lock.namespace(), lock.spec(), requireNonNull(shortenedSets.get(lock.nodeSet()))))
+                                lock.name(),
+                                lock.namespace(),
+                                lock.spec(),
+                                requireNonNull(shortenedSets.get(lock.nodeSet()))))
                         .toList());
     }
 
@@ -214,13 +217,15 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
 
     private static void requireDnsLabel(YamlDocument document, String path, String name) throws UsageException {
         if (!name.matches("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")) {
-            throw document.invalidFieldError(path, "is \"" + name + "\"; use at most 63 lower-case letters, digits and \"-\"");
+            throw document.invalidFieldError(
+                    path, "is \"" + name + "\"; use at most 63 lower-case letters, digits and \"-\"");
         }
     }
 
     private static DistributedLockSpec parseLockSpec(YamlDocument document) throws UsageException {
         var spec = document.read("spec", DistributedLockSpec.class);
-        requireDurationInRange(document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+        requireDurationInRange(
+                document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
         requireDurationInRange(document, "spec.lockDelay", spec.lockDelay(), Duration.ZERO);
         var maxHold = spec.maxHold();
         if (maxHold != null && maxHold.compareTo(DistributedLockSpec.SHORTEST_LEASE) < 0) {
@@ -259,7 +264,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
         if (!nodes.isEmpty() && !RedisNodeSetSpec.NODE_COUNTS.contains(Integer.valueOf(nodes))) {
             throw document.invalidFieldError("spec.nodes", "is " + nodes + "; write 1, 3, 5, 7 or 9");
         }
-        requireDurationInRange(document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+        requireDurationInRange(
+                document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
         if (spec.external() != null && isExportedFromCluster(document)) {
             return RedisNodeSetSpec.ofNodes(spec.nodes(), spec.maxLeaseDuration());
         }
@@ -275,13 +281,14 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
         if (value.compareTo(min) < 0 || value.compareTo(DistributedLockSpec.LONGEST_LEASE) > 0) {
             throw document.invalidFieldError(
                     path,
-                    "is " + DurationText.format(value) + "; write a duration from " + DurationText.format(min)
-                            + " to " + DurationText.format(DistributedLockSpec.LONGEST_LEASE));
+                    "is " + DurationText.format(value) + "; write a duration from " + DurationText.format(min) + " to "
+                            + DurationText.format(DistributedLockSpec.LONGEST_LEASE));
         }
     }
 
     private static DeclaredNodeSet resolveNodeSet(
-            DistributedLockSpec lock, Map<String, DeclaredNodeSet> nodeSets, YamlDocument document) throws UsageException {
+            DistributedLockSpec lock, Map<String, DeclaredNodeSet> nodeSets, YamlDocument document)
+            throws UsageException {
         var name = requireNonNullElse(lock.nodeSet(), PodContract.CLUSTER_NODE_SET);
         if (lock.nodeSet() == null) {
             nodeSets.putIfAbsent(name, new DeclaredNodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES)));

@@ -1,8 +1,8 @@
 package dev.holdfast.local;
 
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.local.MutualExclusionMonitor.Sample;
 import dev.holdfast.local.LocalCluster.Pod;
+import dev.holdfast.local.MutualExclusionMonitor.Sample;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -72,7 +72,9 @@ final class Demo {
         var violations = monitor.violations();
         require(violations.isEmpty(), String.join("; ", violations));
         consoleOutput.printSuccess("%,d answers in %s, compared from outside"
-                .formatted(monitor.sampleCount(), ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime()))));
+                .formatted(
+                        monitor.sampleCount(),
+                        ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime()))));
         consoleOutput.printLine("");
         consoleOutput.printLine("  " + consoleOutput.green("Everything held.") + " Try it yourself: ./holdfast local");
     }
@@ -143,7 +145,8 @@ final class Demo {
         int firstSampleIndex = monitor.sampleCount();
         pod.program().thaw();
         // A request sent while the pod was frozen blocks, so its response is the first one after the thaw.
-        Predicate<Sample> isAfterFreeze = sample -> sample.pod().equals(pod.name()) && sample.sentAtNanos() - frozenAt > 0;
+        Predicate<Sample> isAfterFreeze =
+                sample -> sample.pod().equals(pod.name()) && sample.sentAtNanos() - frozenAt > 0;
         monitor.awaitSample("an answer of the thawed " + pod.name(), firstSampleIndex, RESPONSE_TIMEOUT, isAfterFreeze);
         RestartableProcess.sleep(Duration.ofMillis(500));
         monitor.setFastPolling(false);
@@ -160,17 +163,20 @@ final class Demo {
         var observationTime = leaseDuration.plusSeconds(1);
         RestartableProcess.sleep(observationTime);
         requireSameHolder(holder, firstSampleIndex);
-        consoleOutput.printSuccess(holder.pod() + " still holds after " + ConsoleOutput.formatSeconds(observationTime) + ", on the other Redis nodes");
+        consoleOutput.printSuccess(holder.pod() + " still holds after " + ConsoleOutput.formatSeconds(observationTime)
+                + ", on the other Redis nodes");
         consoleOutput.printStep("start it again, empty");
         var startedAt = System.nanoTime();
         node.start();
         awaitAllNodesVoting(holder);
         requireSameHolder(holder, firstSampleIndex);
-        consoleOutput.printSuccess("it votes again after " + ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime())) + " of quarantine");
+        consoleOutput.printSuccess("it votes again after "
+                + ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime())) + " of quarantine");
     }
 
     private void requireSameHolder(Sample holder, int firstSampleIndex) throws LauncherException {
-        var samples = monitor.samplesFrom(firstSampleIndex, sample -> sample.pod().equals(holder.pod()));
+        var samples =
+                monitor.samplesFrom(firstSampleIndex, sample -> sample.pod().equals(holder.pod()));
         require(
                 !samples.isEmpty() && samples.stream().allMatch(sample -> sample.token() == holder.token()),
                 holder.pod() + " lost the lock with one Redis node");

@@ -1,7 +1,7 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import dev.holdfast.local.SidecarApiClient.LockStateResponse;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
@@ -50,7 +50,9 @@ final class LiveTable {
                     lock,
                     response.state(),
                     response.holder() == null ? "-" : response.holder(),
-                    response.fencingToken() == null ? "-" : response.fencingToken().toString());
+                    response.fencingToken() == null
+                            ? "-"
+                            : response.fencingToken().toString());
         }
 
         private static String formatShards(LockStateResponse response) {

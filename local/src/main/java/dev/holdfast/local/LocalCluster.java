@@ -69,7 +69,11 @@ final class LocalCluster implements AutoCloseable {
         }
     }
 
-    LocalCluster(ProcessSupervisor processSupervisor, RedisServer.RedisBinary redisBinary, DeclaredResources resources, Options options) {
+    LocalCluster(
+            ProcessSupervisor processSupervisor,
+            RedisServer.RedisBinary redisBinary,
+            DeclaredResources resources,
+            Options options) {
         this.processSupervisor = processSupervisor;
         this.redisBinary = redisBinary;
         this.resources = resources;
@@ -153,7 +157,8 @@ final class LocalCluster implements AutoCloseable {
             throw new LauncherException("the Redis nodes cannot form a set: " + e.getMessage());
         }
         var addresses = servers.stream().map(RedisServer::address).toList();
-        return new LockFile.Nodes(set.name(), uid, maxLeaseDuration, false, false, false, addresses, false, Optional.empty());
+        return new LockFile.Nodes(
+                set.name(), uid, maxLeaseDuration, false, false, false, addresses, false, Optional.empty());
     }
 
     void startPods() throws LauncherException {
@@ -183,7 +188,10 @@ final class LocalCluster implements AutoCloseable {
                 json.writeValue(
                         folder.resolve(LockFile.name(lock.name())).toFile(),
                         lock.spec()
-                                .file(lock.name(), lock.namespace(), requireNonNull(lockFileNodesBySet.get(lock.nodeSet())))
+                                .file(
+                                        lock.name(),
+                                        lock.namespace(),
+                                        requireNonNull(lockFileNodesBySet.get(lock.nodeSet())))
                                 // These pods have no Service or readiness gate, so only a request from the application
                                 // shows that a pod is in use.
                                 .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
@@ -217,7 +225,11 @@ final class LocalCluster implements AutoCloseable {
                 "127.0.0.1",
                 SidecarVariables.HEALTH_PORT,
                 Integer.toString(healthPort));
-        return new Pod(name, healthPort, new RestartableProcess(processSupervisor, name, sidecarCommand(), environment), new SidecarApiClient(port));
+        return new Pod(
+                name,
+                healthPort,
+                new RestartableProcess(processSupervisor, name, sidecarCommand(), environment),
+                new SidecarApiClient(port));
     }
 
     /**

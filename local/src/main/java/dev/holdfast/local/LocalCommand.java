@@ -1,9 +1,9 @@
 package dev.holdfast.local;
 
 import dev.holdfast.contract.DurationText;
+import dev.holdfast.local.LauncherException.UsageException;
 import dev.holdfast.local.LiveTable.PodLockState;
 import dev.holdfast.local.LocalCluster.Pod;
-import dev.holdfast.local.LauncherException.UsageException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -41,7 +41,8 @@ final class LocalCommand {
             }
             for (int wanted : List.of(port, port + 1)) {
                 if (!Ports.isFree(wanted) || !Ports.canListen(new InetSocketAddress(options.listenAddress(), wanted))) {
-                    throw new UsageException("port " + wanted + " of pod-" + pod + " is taken; choose another with --port");
+                    throw new UsageException(
+                            "port " + wanted + " of pod-" + pod + " is taken; choose another with --port");
                 }
             }
         }
@@ -77,10 +78,12 @@ final class LocalCommand {
             }
         }
         for (var pod : cluster.pods()) {
-            consoleOutput.printLine("  " + pod.name() + "  HOLDFAST_URL=" + pod.api().url());
+            consoleOutput.printLine(
+                    "  " + pod.name() + "  HOLDFAST_URL=" + pod.api().url());
         }
         if (!cluster.listenAddress().equals(Ports.LOOPBACK)) {
-            consoleOutput.printLine("  the same ports are open on " + cluster.listenAddress().getHostAddress() + ", without a login");
+            consoleOutput.printLine(
+                    "  the same ports are open on " + cluster.listenAddress().getHostAddress() + ", without a login");
         }
         for (var node : cluster.redisNodes()) {
             consoleOutput.printLine("  " + node.program().name() + "  " + node.address());
@@ -93,8 +96,8 @@ final class LocalCommand {
     /** Polls the status of every lock from all pods in parallel, so that a frozen pod does not delay the others. */
     static List<PodLockState> pollLockStates(LocalCluster cluster, Duration timeout) {
         var polls = cluster.pods().stream()
-                .map(pod ->
-                        CompletableFuture.supplyAsync(() -> pollLockStates(cluster, pod, timeout), Thread::startVirtualThread))
+                .map(pod -> CompletableFuture.supplyAsync(
+                        () -> pollLockStates(cluster, pod, timeout), Thread::startVirtualThread))
                 .toList();
         return polls.stream()
                 .flatMap(poll -> poll.join().stream())

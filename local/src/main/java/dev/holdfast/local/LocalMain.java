@@ -65,10 +65,12 @@ public final class LocalMain {
         var startedAtNanos = System.nanoTime();
         consoleOutput.printStep("start Redis nodes");
         cluster.startRedisNodes();
-        consoleOutput.printSuccess(cluster.redisNodes().size() + " of version " + redisVersion + ", after " + formatElapsed(startedAtNanos));
+        consoleOutput.printSuccess(cluster.redisNodes().size() + " of version " + redisVersion + ", after "
+                + formatElapsed(startedAtNanos));
         consoleOutput.printStep("start sidecars");
         cluster.startPods();
-        consoleOutput.printSuccess(cluster.pods().size() + ", one for each pod, after " + formatElapsed(startedAtNanos));
+        consoleOutput.printSuccess(
+                cluster.pods().size() + ", one for each pod, after " + formatElapsed(startedAtNanos));
     }
 
     private static String formatElapsed(long startedAtNanos) {

@@ -14,14 +14,14 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import dev.holdfast.local.WebUiLock.Group;
 import dev.holdfast.local.WebUiLock.LockVerdict;
 import dev.holdfast.local.WebUiLock.PodState;
 import dev.holdfast.local.WebUiLock.PodVerdict;
-import dev.holdfast.local.WebUiLock.WebUiRedisNode;
 import dev.holdfast.local.WebUiLock.WebUiNodeSet;
+import dev.holdfast.local.WebUiLock.WebUiRedisNode;
 import dev.holdfast.local.WebUiLock.WebUiShards;
-import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -73,14 +73,23 @@ final class LockDiagnosis {
      * @param redisNodeCount the number of Redis nodes in the lock's node set
      * @param clusterStartedAt when the local cluster was started
      */
-    LockDiagnosis(DeclaredLock lock, int redisNodeCount, LockTermHistory termHistory, List<ObservedPod> seen, Instant clusterStartedAt, Instant now) {
+    LockDiagnosis(
+            DeclaredLock lock,
+            int redisNodeCount,
+            LockTermHistory termHistory,
+            List<ObservedPod> seen,
+            Instant clusterStartedAt,
+            Instant now) {
         this.lock = lock;
         this.redisNodeCount = redisNodeCount;
         this.termHistory = termHistory;
         this.clusterStartedAt = clusterStartedAt;
         this.now = now;
         spec = lock.spec();
-        responses = seen.stream().map(ObservedPod::response).filter(Objects::nonNull).toList();
+        responses = seen.stream()
+                .map(ObservedPod::response)
+                .filter(Objects::nonNull)
+                .toList();
         freeSince = termHistory.lastTermEnd().orElse(clusterStartedAt);
         shardOwners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), termHistory.currentTerms());
         podVerdicts = seen.stream()
@@ -110,9 +119,14 @@ final class LockDiagnosis {
                 spec.suspends() ? clusterStartedAt : null,
                 termHistory.termsWithGaps(),
                 termHistory.termCount(),
-                isShardsMode() ? new WebUiShards(shardOwners.shardCount(), shardOwners.unownedShards(), flapping.shards()) : null,
+                isShardsMode()
+                        ? new WebUiShards(shardOwners.shardCount(), shardOwners.unownedShards(), flapping.shards())
+                        : null,
                 new WebUiNodeSet(
-                        set.equals(PodContract.CLUSTER_NODE_SET) ? null : set, describeVotingNodes(), redisNodeCount / 2 + 1, inspected));
+                        set.equals(PodContract.CLUSTER_NODE_SET) ? null : set,
+                        describeVotingNodes(),
+                        redisNodeCount / 2 + 1,
+                        inspected));
     }
 
     private PodVerdict diagnosePod(ObservedPod pod) {
@@ -136,8 +150,8 @@ final class LockDiagnosis {
                 .filter(term -> term.pod().equals(pod.name()))
                 .findAny()
                 .map(term -> podVerdict(pod, HOLDS, "for " + formatTimeSpan(term.since())))
-                .orElseGet(() ->
-                        podVerdict(pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
+                .orElseGet(() -> podVerdict(
+                        pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
     }
 
     private PodVerdict diagnoseNonHolder(ObservedPod pod, LockStateResponse response) {
@@ -157,7 +171,8 @@ final class LockDiagnosis {
             // there are none to spare.
             return shardOwners.hasDistinctOwnerPerShard()
                     ? podVerdict(pod, READY, "takes part, and has no shard")
-                    : podVerdict(pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
+                    : podVerdict(
+                            pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
         // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
         // application, so if a lock with a quorum stays free, that check must be failing.
@@ -192,11 +207,13 @@ final class LockDiagnosis {
             return needsAttentionVerdict(describeVotingNodes());
         }
         if (!flapping.shards().isEmpty()) {
-            return needsAttentionVerdict(describeShardsWithVerb(flapping.shards()) + " lost an owner " + flapping.ownerLossCount()
-                    + " times in 10 min, which points to a poison message");
+            return needsAttentionVerdict(describeShardsWithVerb(flapping.shards()) + " lost an owner "
+                    + flapping.ownerLossCount() + " times in 10 min, which points to a poison message");
         }
         if (isShardsMode()) {
-            return shardOwners.unownedShards().isEmpty() ? diagnoseFullyOwnedShards() : diagnoseUnownedShards(shardOwners.unownedShards());
+            return shardOwners.unownedShards().isEmpty()
+                    ? diagnoseFullyOwnedShards()
+                    : diagnoseUnownedShards(shardOwners.unownedShards());
         }
         if (!termHistory.currentTerms().isEmpty()) {
             return diagnoseHeldLock();
@@ -222,8 +239,10 @@ final class LockDiagnosis {
         }
         int empty = spec.holders() - podsInState(HOLDS).size();
         return spec.holders() > 1 && empty > 0
-                ? needsAttentionVerdict(empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeMostCommonProblem())
-                : healthyVerdict("no other pod can take over: " + podsInState(CANNOT).getFirst().why());
+                ? needsAttentionVerdict(
+                        empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeMostCommonProblem())
+                : healthyVerdict("no other pod can take over: "
+                        + podsInState(CANNOT).getFirst().why());
     }
 
     private LockVerdict diagnoseFullyOwnedShards() {
@@ -238,7 +257,9 @@ final class LockDiagnosis {
     }
 
     private LockVerdict diagnoseUnownedShards(List<Integer> vacant) {
-        var messagePrefix = vacant.size() == shardOwners.shardCount() ? "no shard has an owner; " : describeShardsWithVerb(vacant) + " no owner; ";
+        var messagePrefix = vacant.size() == shardOwners.shardCount()
+                ? "no shard has an owner; "
+                : describeShardsWithVerb(vacant) + " no owner; ";
         if (podsInState(HOLDS).isEmpty()) {
             return diagnoseWithoutCandidates(messagePrefix);
         }
@@ -252,7 +273,9 @@ final class LockDiagnosis {
     }
 
     private LockVerdict diagnoseWithoutCandidates(String messagePrefix) {
-        return podsInState(CANNOT).isEmpty() ? idleVerdict("no pod uses it now") : needsAttentionVerdict(messagePrefix + describeMostCommonProblem());
+        return podsInState(CANNOT).isEmpty()
+                ? idleVerdict("no pod uses it now")
+                : needsAttentionVerdict(messagePrefix + describeMostCommonProblem());
     }
 
     /** Describes the most common reason why pods cannot hold the lock. In a tie, the first reason wins. */
@@ -260,7 +283,9 @@ final class LockDiagnosis {
         var counts = podsInState(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
         var mostCommon = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
         int living = podVerdicts.size() - podsInState(ENDED).size();
-        return living == 1 ? mostCommon.getKey() : mostCommon.getValue() + " of " + living + " pods: " + mostCommon.getKey();
+        return living == 1
+                ? mostCommon.getKey()
+                : mostCommon.getValue() + " of " + living + " pods: " + mostCommon.getKey();
     }
 
     private List<PodVerdict> podsInState(PodState state) {
@@ -281,11 +306,16 @@ final class LockDiagnosis {
     }
 
     private int votingNodeCount() {
-        return responses.stream().mapToInt(LockStateResponse::nodesReachable).max().orElse(0);
+        return responses.stream()
+                .mapToInt(LockStateResponse::nodesReachable)
+                .max()
+                .orElse(0);
     }
 
     private String describeVotingNodes() {
-        return responses.isEmpty() ? "no sidecar answers" : votingNodeCount() + " of " + redisNodeCount + " Redis nodes vote";
+        return responses.isEmpty()
+                ? "no sidecar answers"
+                : votingNodeCount() + " of " + redisNodeCount + " Redis nodes vote";
     }
 
     private String formatTimeSpan(Instant since) {

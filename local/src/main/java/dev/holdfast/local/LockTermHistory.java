@@ -2,9 +2,9 @@ package dev.holdfast.local;
 
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.local.LiveTable.PodLockState;
-import dev.holdfast.local.WebUiLock.WebUiTerm;
 import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import dev.holdfast.local.TermLog.ObservedTerm;
+import dev.holdfast.local.WebUiLock.WebUiTerm;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,7 +39,10 @@ final class LockTermHistory {
         }
         for (int i = 0; i < logsByShard.size(); i++) {
             int shard = i;
-            logsByShard.get(shard).updateFromPoll(rows.stream().map(row -> stateOfShard(shard, row)).toList(), now);
+            logsByShard
+                    .get(shard)
+                    .updateFromPoll(
+                            rows.stream().map(row -> stateOfShard(shard, row)).toList(), now);
         }
     }
 
@@ -48,7 +51,8 @@ final class LockTermHistory {
         if (response == null) {
             return row;
         }
-        var own = response.shards().stream().filter(each -> each.shard() == shard).findAny();
+        var own =
+                response.shards().stream().filter(each -> each.shard() == shard).findAny();
         return new PodLockState(
                 row.pod(),
                 row.lock(),
@@ -93,7 +97,10 @@ final class LockTermHistory {
     }
 
     Optional<Instant> lastTermEnd() {
-        return terms().stream().map(ObservedTerm::until).filter(Objects::nonNull).max(Comparator.naturalOrder());
+        return terms().stream()
+                .map(ObservedTerm::until)
+                .filter(Objects::nonNull)
+                .max(Comparator.naturalOrder());
     }
 
     /** Returns the current terms. For a sharded lock, they are sorted by shard number. */

@@ -20,7 +20,8 @@ final class ModeRules {
         if (spec.mode() == Mode.Shards) {
             validateShardsMode(document, spec);
         } else if (spec.shards() != null) {
-            throw document.invalidFieldError("spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
+            throw document.invalidFieldError(
+                    "spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
         } else if (spec.shardHandOverTimeout() != null) {
             throw document.invalidFieldError(
                     "spec.shardHandOverTimeout",
@@ -36,7 +37,8 @@ final class ModeRules {
         validateMaxLeaseDuration(document, spec);
     }
 
-    private static void validateMaxLeaseDuration(YamlDocument document, DistributedLockSpec spec) throws UsageException {
+    private static void validateMaxLeaseDuration(YamlDocument document, DistributedLockSpec spec)
+            throws UsageException {
         var maxLeaseDuration = spec.maxLeaseDuration();
         if (maxLeaseDuration != null && spec.mode() != Mode.Mutex) {
             throw document.invalidFieldError(
@@ -107,7 +109,8 @@ final class ModeRules {
         }
         for (int i = 0; i < prefer.size(); i++) {
             if (prefer.get(i).isEmpty()) {
-                throw document.invalidFieldError("spec.prefer[" + i + "]", "is empty; write a label, such as size: large");
+                throw document.invalidFieldError(
+                        "spec.prefer[" + i + "]", "is empty; write a label, such as size: large");
             }
         }
     }

@@ -58,7 +58,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
      */
     record ProvenTerm(String pod, long token, long firstSentAtNanos, long provenFromNanos, long provenUntilNanos) {
         private boolean certainlyOverlaps(ProvenTerm other) {
-            return Math.max(provenFromNanos, other.provenFromNanos) - Math.min(provenUntilNanos, other.provenUntilNanos) <= 0
+            return Math.max(provenFromNanos, other.provenFromNanos) - Math.min(provenUntilNanos, other.provenUntilNanos)
+                            <= 0
                     && hasProvenInterval()
                     && other.hasProvenInterval();
         }
@@ -127,14 +128,17 @@ final class MutualExclusionMonitor implements AutoCloseable {
     }
 
     synchronized List<Sample> samplesFrom(int fromIndex, Predicate<Sample> filter) {
-        return samples.subList(fromIndex, samples.size()).stream().filter(filter).toList();
+        return samples.subList(fromIndex, samples.size()).stream()
+                .filter(filter)
+                .toList();
     }
 
     /**
      * Waits for the first matching sample from the given index on. It times out only five seconds after {@code expectedWithin},
      * so that the caller can still report how long an overdue response took.
      */
-    Sample awaitSample(String what, int fromIndex, Duration expectedWithin, Predicate<Sample> filter) throws LauncherException {
+    Sample awaitSample(String what, int fromIndex, Duration expectedWithin, Predicate<Sample> filter)
+            throws LauncherException {
         var deadline = System.nanoTime() + expectedWithin.plusSeconds(5).toNanos();
         while (System.nanoTime() - deadline < 0) {
             var found = samplesFrom(fromIndex, filter);
@@ -173,7 +177,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
                 .filter(faultNanos -> faultNanos - last.sentAtNanos() > 0 && faultNanos - validUntilNanos < 0)
                 .anyMatch(faultNanos -> samples.stream()
                         .filter(sample -> sample.pod().equals(last.pod()))
-                        .noneMatch(sample -> sample.sentAtNanos() - last.sentAtNanos() > 0 && sample.receivedAtNanos() - faultNanos < 0));
+                        .noneMatch(sample -> sample.sentAtNanos() - last.sentAtNanos() > 0
+                                && sample.receivedAtNanos() - faultNanos < 0));
     }
 
     /** Returns a message for each violated guarantee, or an empty list if there is none. */

@@ -104,7 +104,8 @@ record Options(
     }
 
     private static InetAddress parseListenAddress(String value) throws UsageException {
-        var errorMessage = "--listen is \"" + value + "\"; write an IP address without a port, such as 172.17.0.1 or 0.0.0.0";
+        var errorMessage =
+                "--listen is \"" + value + "\"; write an IP address without a port, such as 172.17.0.1 or 0.0.0.0";
         // Reject a plain number. It is probably a port, but Java would parse it as an IPv4 address.
         if (value.matches("[0-9]+")) {
             throw new UsageException(errorMessage);

@@ -70,7 +70,8 @@ final class ProcessSupervisor implements AutoCloseable {
         if (closed) {
             throw new LauncherException("shutting down");
         }
-        var command = new ArrayList<>(List.of("bash", "-c", REGISTER_AND_EXEC_SCRIPT, "holdfast-start", pidDirectory.toString()));
+        var command = new ArrayList<>(
+                List.of("bash", "-c", REGISTER_AND_EXEC_SCRIPT, "holdfast-start", pidDirectory.toString()));
         command.addAll(newSessionPrefix);
         command.addAll(program.command());
         try {

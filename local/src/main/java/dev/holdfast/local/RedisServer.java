@@ -19,7 +19,8 @@ import redis.embedded.core.ExecutableProvider;
 record RedisServer(RestartableProcess program, int port) {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
-    static RedisServer of(ProcessSupervisor processSupervisor, RedisBinary binary, String name, int port) throws LauncherException {
+    static RedisServer of(ProcessSupervisor processSupervisor, RedisBinary binary, String name, int port)
+            throws LauncherException {
         try {
             var config = processSupervisor.directory().resolve(name + ".conf");
             // Eviction is disabled, because an evicted key would be a lost lock.

@@ -27,7 +27,8 @@ final class RestartableProcess {
     private final Path logFile;
     private volatile @Nullable Process process;
 
-    RestartableProcess(ProcessSupervisor processSupervisor, String name, List<String> command, Map<String, String> environment) {
+    RestartableProcess(
+            ProcessSupervisor processSupervisor, String name, List<String> command, Map<String, String> environment) {
         this.processSupervisor = processSupervisor;
         this.name = name;
         this.command = List.copyOf(command);
@@ -40,9 +41,11 @@ final class RestartableProcess {
     }
 
     void start() throws LauncherException {
-        var builder =
-                new ProcessBuilder(command).directory(processSupervisor.directory().toFile());
-        builder.environment().keySet().removeIf(key -> EXCLUDED_ENV_PREFIXES.stream().anyMatch(key::startsWith));
+        var builder = new ProcessBuilder(command)
+                .directory(processSupervisor.directory().toFile());
+        builder.environment()
+                .keySet()
+                .removeIf(key -> EXCLUDED_ENV_PREFIXES.stream().anyMatch(key::startsWith));
         builder.environment().putAll(environment);
         process = processSupervisor.start(builder, logFile);
     }
@@ -85,7 +88,8 @@ final class RestartableProcess {
     /** Sends SIGTERM to all the processes at once, and SIGKILL to those that have not exited within the timeout. */
     static void stopAll(List<RestartableProcess> programs, Duration timeout) {
         var running = programs.stream().filter(RestartableProcess::isAlive).toList();
-        running.forEach(restartableProcess -> restartableProcess.requireProcess().destroy());
+        running.forEach(
+                restartableProcess -> restartableProcess.requireProcess().destroy());
         var deadline = System.nanoTime() + timeout.toNanos();
         for (var restartableProcess : running) {
             if (!restartableProcess.awaitExit(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {

@@ -57,7 +57,8 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
                 .map(shard -> countSuspiciousOwnerLosses(shard, terms, now.minus(FLAPPING_WINDOW)))
                 .toArray();
         int ownerLossCount = IntStream.of(losses).max().orElse(0);
-        var shards = IntStream.range(0, shardCount).filter(shard -> ownerLossCount > 0 && losses[shard] == ownerLossCount);
+        var shards =
+                IntStream.range(0, shardCount).filter(shard -> ownerLossCount > 0 && losses[shard] == ownerLossCount);
         return new FlappingShards(shards.boxed().toList(), ownerLossCount);
     }
 
@@ -76,7 +77,8 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
 
     /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */
     static String describeShards(List<Integer> shards) {
-        return (shards.size() == 1 ? "shard " : "shards ") + formatRanges(shards).replace(",", ", ");
+        return (shards.size() == 1 ? "shard " : "shards ")
+                + formatRanges(shards).replace(",", ", ");
     }
 
     /** Formats ascending shard numbers as ranges, such as {@code 0-3,7}, so that 64 shards fit on one line. */

@@ -102,7 +102,9 @@ final class TermLog {
     void updateFromPoll(List<PodLockState> rows, Instant now) {
         for (var row : rows) {
             var response = row.response();
-            if (response != null && response.fencingToken() != null && isNewerThanKnownTokens(response.slot(), response.fencingToken())) {
+            if (response != null
+                    && response.fencingToken() != null
+                    && isNewerThanKnownTokens(response.slot(), response.fencingToken())) {
                 entries.add(new TrackedTerm(row.pod(), response, now));
                 termCount++;
             }
@@ -110,7 +112,8 @@ final class TermLog {
         for (var row : rows) {
             for (var trackedTerm : entries) {
                 if (trackedTerm.pod.equals(row.pod())) {
-                    trackedTerm.updateFromResponse(row.response(), !isNewerThanKnownTokens(trackedTerm.slot, trackedTerm.token + 1), now);
+                    trackedTerm.updateFromResponse(
+                            row.response(), !isNewerThanKnownTokens(trackedTerm.slot, trackedTerm.token + 1), now);
                 }
             }
         }
@@ -122,7 +125,8 @@ final class TermLog {
     }
 
     private boolean isNewerThanKnownTokens(@Nullable Integer slot, long token) {
-        return entries.stream().noneMatch(trackedTerm -> Objects.equals(trackedTerm.slot, slot) && trackedTerm.token >= token);
+        return entries.stream()
+                .noneMatch(trackedTerm -> Objects.equals(trackedTerm.slot, slot) && trackedTerm.token >= token);
     }
 
     /** Returns the most recent terms, newest last. */

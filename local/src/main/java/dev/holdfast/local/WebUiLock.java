@@ -98,7 +98,8 @@ record WebUiLock(
      *
      * @param gapSeconds how long the slot had no holder before this term, or null if that is unknown
      */
-    record WebUiTerm(@JsonUnwrapped ObservedTerm turn, @Nullable Long gapSeconds) {}
+    record WebUiTerm(
+            @JsonUnwrapped ObservedTerm turn, @Nullable Long gapSeconds) {}
 
     /**
      * The state of a lock's shards.
@@ -116,5 +117,6 @@ record WebUiLock(
      */
     record WebUiNodeSet(@Nullable String nodeSet, String votes, int quorum, List<WebUiRedisNode> nodes) {}
 
-    record WebUiRedisNode(String name, String state, @Nullable String reason) {}
+    record WebUiRedisNode(
+            String name, String state, @Nullable String reason) {}
 }

@@ -82,7 +82,8 @@ final class WebUiServer implements AutoCloseable {
                 headers.set("Allow", "GET");
                 sendError(exchange, HTTP_BAD_METHOD, "the page only reads");
             } else if (file.matches()) {
-                serveStaticFile(exchange, file.group(1), CONTENT_TYPE_BY_EXTENSION.get(file.group(2)) + "; charset=utf-8");
+                serveStaticFile(
+                        exchange, file.group(1), CONTENT_TYPE_BY_EXTENSION.get(file.group(2)) + "; charset=utf-8");
             } else if (path.equals("/pictures")) {
                 streamSnapshots(exchange);
             } else {
@@ -133,7 +134,11 @@ final class WebUiServer implements AutoCloseable {
     }
 
     private void sendError(HttpExchange exchange, int code, String message) throws IOException {
-        send(exchange, code, "application/json", jsonMapper.writeValueAsBytes(Map.of("code", code, "message", message)));
+        send(
+                exchange,
+                code,
+                "application/json",
+                jsonMapper.writeValueAsBytes(Map.of("code", code, "message", message)));
     }
 
     private static void send(HttpExchange exchange, int code, String type, byte[] body) throws IOException {

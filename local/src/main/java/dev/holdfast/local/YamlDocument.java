@@ -183,9 +183,7 @@ final class YamlDocument {
             }
             var min = schema.getAnnotation(Min.class);
             var max = schema.getAnnotation(Max.class);
-            if (field.isInt()
-                    && min != null
-                    && (field.intValue() < min.value() || field.intValue() > max.value())) {
+            if (field.isInt() && min != null && (field.intValue() < min.value() || field.intValue() > max.value())) {
                 throw invalidFieldError(
                         fieldPath,
                         "is %d; write a number from %.0f to %.0f"

@@ -96,8 +96,9 @@ record YamlText(String fileName, String text) {
             var found = INVISIBLE_CHARACTER.matcher(lines.get(i));
             if (found.find()) {
                 int character = found.group(1).codePointAt(0);
-                return new UsageException("%s. Line %d contains the invisible character U+%04X (%s); type the line again"
-                        .formatted(message, i + 1, character, Character.getName(character)));
+                return new UsageException(
+                        "%s. Line %d contains the invisible character U+%04X (%s); type the line again"
+                                .formatted(message, i + 1, character, Character.getName(character)));
             }
         }
         return new UsageException(message);

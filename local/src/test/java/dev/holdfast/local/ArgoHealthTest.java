@@ -21,7 +21,10 @@ class ArgoHealthTest {
     static void start() throws Exception {
         processSupervisor = new ProcessSupervisor();
         server = RedisServer.of(
-                processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), "redis", new Ports().allocate());
+                processSupervisor,
+                RedisServer.RedisBinary.find(null, processSupervisor.directory()),
+                "redis",
+                new Ports().allocate());
         server.start();
     }
 

@@ -118,7 +118,8 @@ class FencingExamplesTest {
     @Test
     void redisRefusesTheStalledWriter() throws Exception {
         var script = Files.readString(FOLDER.resolve("checker.lua"));
-        var server = RedisServer.of(processSupervisor, RedisServer.RedisBinary.find(null, scratch), "redis", new Ports().allocate());
+        var server = RedisServer.of(
+                processSupervisor, RedisServer.RedisBinary.find(null, scratch), "redis", new Ports().allocate());
         server.start();
         try (var redis = new RedisConnection(server.port())) {
             var sha = (String) redis.call("SCRIPT", "LOAD", script);
@@ -176,8 +177,8 @@ class FencingExamplesTest {
         int port = new Ports().allocate();
         var program = FOLDER.resolve("checker.py").toRealPath().toString();
         var file = scratch.resolve("resource.db").toString();
-        var child =
-                new RestartableProcess(processSupervisor, "checker", List.of("python3", program, Integer.toString(port), file), Map.of());
+        var child = new RestartableProcess(
+                processSupervisor, "checker", List.of("python3", program, Integer.toString(port), file), Map.of());
         child.start();
         var log = processSupervisor.directory().resolve("checker.log");
         await().atMost(Duration.ofSeconds(20))

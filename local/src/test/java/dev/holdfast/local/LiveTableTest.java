@@ -3,8 +3,8 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.local.LiveTable.PodLockState;
-import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import dev.holdfast.local.SidecarApiClient.LockStateResponse;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -63,14 +63,16 @@ class LiveTableTest {
         return new PodLockState(
                 pod,
                 "orders",
-                new LockStateResponse("orders", "Serving", false, null, Duration.ZERO, null, 3, null, false, 8, shards));
+                new LockStateResponse(
+                        "orders", "Serving", false, null, Duration.ZERO, null, 3, null, false, 8, shards));
     }
 
     private static PodLockState leading(String pod, long token, long validFor) {
         return new PodLockState(
                 pod,
                 "payments",
-                new LockStateResponse("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3, null, false));
+                new LockStateResponse(
+                        "payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3, null, false));
     }
 
     private ConsoleOutput screen(boolean terminal, int columns) {

@@ -3,9 +3,9 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.local.TermLog.ObservedTerm;
 import dev.holdfast.local.WebUiLock.WebUiShards;
 import dev.holdfast.local.WebUiLock.WebUiTerm;
-import dev.holdfast.local.TermLog.ObservedTerm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -38,7 +38,8 @@ class OptionsTest {
         assertThat(parse("local --filename=a=b.yaml -f=- --pods=5 --listen=LocalHost --port 5000\r"))
                 .isEqualTo(parse("local -f a=b.yaml -f - --pods 5 --port 5000"));
         assertThat(parse("local -f a=b.yaml").files()).containsExactly(Path.of("a=b.yaml"));
-        assertThat(parse("local --listen 0.0.0.0").listenAddress().isAnyLocalAddress()).isTrue();
+        assertThat(parse("local --listen 0.0.0.0").listenAddress().isAnyLocalAddress())
+                .isTrue();
     }
 
     @Test

@@ -7,8 +7,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
 import dev.holdfast.local.LiveTable.PodLockState;
 import dev.holdfast.local.LockDiagnosis.ObservedPod;
-import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import dev.holdfast.local.SidecarApiClient.LockStateResponse;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,7 +123,8 @@ class PluginExamplesTest {
                     .toList();
             var shards = lock.spec().shards();
             if (shards != null) {
-                return new LockStateResponse("pay", "Serving", false, null, Duration.ZERO, null, 3, null, false, shards, held);
+                return new LockStateResponse(
+                        "pay", "Serving", false, null, Duration.ZERO, null, 3, null, false, shards, held);
             }
             if (held.isEmpty()) {
                 return new LockStateResponse("pay", "Following", false, null, Duration.ZERO, null, 3, null, false);

@@ -19,7 +19,10 @@ class RedisServerTest {
     void serverWritesNothingToDiskAndEvictsNothing() throws Exception {
         try (var processSupervisor = new ProcessSupervisor()) {
             var server = RedisServer.of(
-                    processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), "redis", new Ports().allocate());
+                    processSupervisor,
+                    RedisServer.RedisBinary.find(null, processSupervisor.directory()),
+                    "redis",
+                    new Ports().allocate());
             server.start();
 
             assertThat(ask(server, "CONFIG GET maxmemory-policy")).contains("noeviction");

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import dev.holdfast.local.WebUiLock.LockVerdict;
 import dev.holdfast.local.WebUiLock.WebUiNodeSet;
 import dev.holdfast.local.WebUiLock.WebUiTerm;
-import dev.holdfast.local.TermLog.ObservedTerm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -38,8 +38,11 @@ final class ExampleCluster implements AutoCloseable {
         var options = new Options(
                 Options.Command.DEMO, List.of(), pods, OptionalInt.empty(), OptionalInt.empty(), Ports.LOOPBACK, null);
         var processSupervisor = new ProcessSupervisor();
-        var cluster =
-                new LocalCluster(processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), resources, options);
+        var cluster = new LocalCluster(
+                processSupervisor,
+                RedisServer.RedisBinary.find(null, processSupervisor.directory()),
+                resources,
+                options);
         try {
             cluster.startRedisNodes();
             cluster.startPods();
@@ -103,7 +106,8 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** Starts an example as in a company that sets a proxy in each container. That proxy answers everything with 404. */
-    synchronized RestartableProcess startExample(String name, Pod pod, List<String> command, Map<String, String> environment)
+    synchronized RestartableProcess startExample(
+            String name, Pod pod, List<String> command, Map<String, String> environment)
             throws IOException, LauncherException {
         if (proxy == null) {
             proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

@@ -38,7 +38,8 @@ final class InvoiceWorkers implements AutoCloseable {
     private final Path files;
     private final Map<Pod, RestartableProcess> workers = new HashMap<>();
 
-    private InvoiceWorkers(ProcessSupervisor processSupervisor, PostgresServer postgres, ExampleCluster cluster, Path files)
+    private InvoiceWorkers(
+            ProcessSupervisor processSupervisor, PostgresServer postgres, ExampleCluster cluster, Path files)
             throws Exception {
         this.processSupervisor = processSupervisor;
         this.postgres = postgres;
@@ -53,7 +54,8 @@ final class InvoiceWorkers implements AutoCloseable {
         var processSupervisor = new ProcessSupervisor();
         var postgres = PostgresServer.start(new Ports().allocate());
         postgres.run(files.resolve("schema.sql"));
-        return new InvoiceWorkers(processSupervisor, postgres, ExampleCluster.of(FOLDER.resolve("lock.yaml"), pods), files);
+        return new InvoiceWorkers(
+                processSupervisor, postgres, ExampleCluster.of(FOLDER.resolve("lock.yaml"), pods), files);
     }
 
     /** Writes the files of the example's ConfigMaps. */
@@ -77,7 +79,8 @@ final class InvoiceWorkers implements AutoCloseable {
                 .getFirst()
                 .at("/spec/template/spec/containers/0/command/2")
                 .asText();
-        var producer = new RestartableProcess(processSupervisor, "producer", List.of("bash", "-c", script), environment(Map.of()));
+        var producer = new RestartableProcess(
+                processSupervisor, "producer", List.of("bash", "-c", script), environment(Map.of()));
         producer.start();
         return producer;
     }

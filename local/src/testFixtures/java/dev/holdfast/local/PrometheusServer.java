@@ -32,7 +32,8 @@ final class PrometheusServer implements AutoCloseable {
         this.port = port;
     }
 
-    static PrometheusServer start(ProcessSupervisor processSupervisor, Path program, Path rules, List<Pod> pods) throws Exception {
+    static PrometheusServer start(ProcessSupervisor processSupervisor, Path program, Path rules, List<Pod> pods)
+            throws Exception {
         int port = new Ports().allocate();
         var folder = Files.createDirectories(processSupervisor.directory().resolve("prometheus"));
         var config = Files.writeString(folder.resolve("prometheus.yml"), config(rules, pods));

@@ -87,7 +87,8 @@ final class EventLogger extends LegacyAbstractLogger implements LoggingEventAwar
             @Nullable List<KeyValuePair> pairs,
             @Nullable Throwable exception) {
         String text = arguments == null ? message : MessageFormatter.basicArrayFormat(message, arguments);
-        asyncLogWriter.write(new LogEvent(clock.instant(), level, name, String.valueOf(text), collectFields(pairs), exception));
+        asyncLogWriter.write(
+                new LogEvent(clock.instant(), level, name, String.valueOf(text), collectFields(pairs), exception));
     }
 
     private Map<String, @Nullable Object> collectFields(@Nullable List<KeyValuePair> pairs) {

@@ -49,7 +49,8 @@ record LogEvent(
             generator.writeStringField("message", message);
             for (Map.Entry<String, @Nullable Object> field : fields.entrySet()) {
                 // Append an underscore to a reserved name, to avoid duplicate JSON keys.
-                generator.writeFieldName(RESERVED_FIELD_NAMES.contains(field.getKey()) ? field.getKey() + "_" : field.getKey());
+                generator.writeFieldName(
+                        RESERVED_FIELD_NAMES.contains(field.getKey()) ? field.getKey() + "_" : field.getKey());
                 writeValue(generator, field.getValue());
             }
             if (exception != null) {

@@ -31,14 +31,16 @@ public final class LogProvider implements SLF4JServiceProvider {
     public void initialize() {
         LogSettings settings = LogSettings.fromEnvironment(System.getenv());
         AsyncLogWriter asyncLogWriter = new AsyncLogWriter(
-                settings.isTextFormat() ? LogEvent::toText : LogEvent::toJson, new FileOutputStream(FileDescriptor.err));
+                settings.isTextFormat() ? LogEvent::toText : LogEvent::toJson,
+                new FileOutputStream(FileDescriptor.err));
         ILoggerFactory factory = createLoggerFactory(settings, asyncLogWriter, Clock.systemUTC(), mdc);
         settings.warnings().forEach(mistake -> factory.getLogger("logging").warn(mistake));
         loggerFactory = factory;
     }
 
     /** Returns a factory that creates and caches one logger per name. */
-    static ILoggerFactory createLoggerFactory(LogSettings settings, AsyncLogWriter asyncLogWriter, Clock clock, MDCAdapter mdc) {
+    static ILoggerFactory createLoggerFactory(
+            LogSettings settings, AsyncLogWriter asyncLogWriter, Clock clock, MDCAdapter mdc) {
         Map<String, Logger> loggers = new ConcurrentHashMap<>();
         return name -> loggers.computeIfAbsent(
                 name, _ -> new EventLogger(name, settings.levelOf(name), asyncLogWriter, clock, mdc));

@@ -19,8 +19,8 @@ class LogSettingsTest {
 
     @Test
     void longestLoggerNameDecides() {
-        LogSettings settings =
-                LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_LEVEL", "warn, io.netty=ERROR, io.netty.handler=Debug"));
+        LogSettings settings = LogSettings.fromEnvironment(
+                Map.of("HOLDFAST_LOG_LEVEL", "warn, io.netty=ERROR, io.netty.handler=Debug"));
 
         assertThat(settings.levelOf("election")).isEqualTo(Level.WARN);
         assertThat(settings.levelOf("io.netty")).isEqualTo(Level.ERROR);
@@ -31,8 +31,8 @@ class LogSettingsTest {
 
     @Test
     void invalidSettingIsReportedAndTheOthersApply() {
-        LogSettings settings =
-                LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_FORMAT", "xml", "HOLDFAST_LOG_LEVEL", "LOUD,http=DEBUG"));
+        LogSettings settings = LogSettings.fromEnvironment(
+                Map.of("HOLDFAST_LOG_FORMAT", "xml", "HOLDFAST_LOG_LEVEL", "LOUD,http=DEBUG"));
 
         assertThat(settings.isTextFormat()).isFalse();
         assertThat(settings.levelOf("election")).isEqualTo(Level.INFO);

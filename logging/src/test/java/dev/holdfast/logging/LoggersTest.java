@@ -27,7 +27,8 @@ class LoggersTest {
     private Logger logger(Function<LogEvent, String> format, String levels) {
         Clock clock = Clock.fixed(Instant.parse("2026-11-24T01:02:03Z"), ZoneOffset.UTC);
         LogSettings settings = LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_LEVEL", levels));
-        return LogProvider.createLoggerFactory(settings, new AsyncLogWriter(format, written, Duration.ofMinutes(1)), clock, context)
+        return LogProvider.createLoggerFactory(
+                        settings, new AsyncLogWriter(format, written, Duration.ofMinutes(1)), clock, context)
                 .getLogger("election");
     }
 

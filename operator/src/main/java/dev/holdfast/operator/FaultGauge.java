@@ -31,7 +31,11 @@ final class FaultGauge {
      * @param nameLabel the name of the metric label that holds the resource's name
      */
     FaultGauge(
-            MeterRegistry registry, String name, String description, String nameLabel, Supplier<Stream<FaultyResource>> faultyResources) {
+            MeterRegistry registry,
+            String name,
+            String description,
+            String nameLabel,
+            Supplier<Stream<FaultyResource>> faultyResources) {
         this.gauge = MultiGauge.builder(name).description(description).register(registry);
         this.nameLabel = nameLabel;
         this.faultyResources = faultyResources;
@@ -42,7 +46,8 @@ final class FaultGauge {
      * name, so that the selection is stable and a series lasts long enough for its alert to fire.
      */
     void refresh() {
-        var byNamespace = faultyResources.get()
+        var byNamespace = faultyResources
+                .get()
                 .distinct()
                 .sorted(Comparator.comparing(FaultyResource::name))
                 .collect(Collectors.groupingBy(FaultyResource::namespace, TreeMap::new, Collectors.toList()));

@@ -58,7 +58,8 @@ final class Faults {
                 .collect(Collectors.toSet());
         return locks.filter(lock -> !isReady(conditions(lock)))
                 .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
-                .filter(lock -> !(isWaitingForNodeSet(lock) && unreadySets.contains(nodeSetIdOf(lock, operatorNamespace))))
+                .filter(lock ->
+                        !(isWaitingForNodeSet(lock) && unreadySets.contains(nodeSetIdOf(lock, operatorNamespace))))
                 .filter(lock ->
                         !(LockReconciler.isMigrating(lock) && lock.getStatus().candidates() == 0))
                 .map(FaultyResource::of);
@@ -75,7 +76,8 @@ final class Faults {
                 .forEach(pod -> LockHolders.locksOf(pod)
                         .forEach(lock -> podsByLock
                                 .computeIfAbsent(
-                                        new FaultyResource(pod.getMetadata().getNamespace(), lock), _ -> new ArrayList<>())
+                                        new FaultyResource(pod.getMetadata().getNamespace(), lock),
+                                        _ -> new ArrayList<>())
                                 .add(pod)));
         return locks.filter(lock -> isReady(conditions(lock)) && lock.getSpec().mode() != Mode.Mutex)
                 .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())

@@ -43,7 +43,11 @@ final class InterimReconciler implements AutoCloseable {
      * @param leaseReader reads the operator's Lease from the API server
      * @param endpointSyncFactory creates the task that updates Services and labels from the filled caches
      */
-    InterimReconciler(Supplier<@Nullable Lease> leaseReader, String identity, Supplier<EndpointSync> endpointSyncFactory, BooleanSupplier canRoute) {
+    InterimReconciler(
+            Supplier<@Nullable Lease> leaseReader,
+            String identity,
+            Supplier<EndpointSync> endpointSyncFactory,
+            BooleanSupplier canRoute) {
         this.leaseReader = leaseReader;
         this.leaderLiveness = new LeaderLiveness(identity);
         this.endpointSyncFactory = endpointSyncFactory;

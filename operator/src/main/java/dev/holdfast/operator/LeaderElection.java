@@ -292,7 +292,8 @@ final class LeaderElection implements AutoCloseable {
         Future<?> election = CompletableFuture.completedFuture(null);
         wasEtcdRestored = false;
         try (ReconcileLoops loops = loopsFactory.apply(client);
-                InterimReconciler interimReconciler = new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::canRoute);
+                InterimReconciler interimReconciler =
+                        new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::canRoute);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
                     loops.watchTracker.logStale();
                     if (!won.get()) {
@@ -310,7 +311,11 @@ final class LeaderElection implements AutoCloseable {
             interimReconciler.start();
             hasFilledCaches = true;
             var _ = loops.informerFailure.thenRun(wakeUpSignal::release);
-            while (!lost.get() && !resigned.get() && !closed && !wasEtcdRestored && !loops.hasNewlyReadableNamespace()) {
+            while (!lost.get()
+                    && !resigned.get()
+                    && !closed
+                    && !wasEtcdRestored
+                    && !loops.hasNewlyReadableNamespace()) {
                 if (loops.informerFailure.isDone()) {
                     throw new IllegalStateException("an informer has stopped", loops.informerFailure.resultNow());
                 }
@@ -450,7 +455,8 @@ final class LeaderElection implements AutoCloseable {
                         .withLeaseDuration(LEASE_DURATION)
                         .withRenewDeadline(RENEW_DEADLINE)
                         .withRetryPeriod(RETRY_PERIOD)
-                        .withLeaderCallbacks(new LeaderCallbacks(() -> setAndWakeUp(won), () -> setAndWakeUp(lost), _ -> {}))
+                        .withLeaderCallbacks(
+                                new LeaderCallbacks(() -> setAndWakeUp(won), () -> setAndWakeUp(lost), _ -> {}))
                         .build())
                 .build();
     }

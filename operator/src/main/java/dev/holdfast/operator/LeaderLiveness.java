@@ -55,7 +55,8 @@ final class LeaderLiveness {
                 versionFirstSeenNanos = now;
             }
             hasSeenOtherLeader = true;
-            isLeaderAbsent = Objects.equals(lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_LEASE_DURATION_SECONDS)
+            isLeaderAbsent = Objects.equals(
+                            lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_LEASE_DURATION_SECONDS)
                     || now - versionFirstSeenNanos >= RENEWAL_TIMEOUT.toNanos();
         }
     }
@@ -72,6 +73,7 @@ final class LeaderLiveness {
 
     /** Whether this replica leads and is past any warm-up, so that its own loops need no interim help. */
     boolean hasTakenOver(long now) {
-        return leadingSinceNanos != null && (!hasSeenOtherLeader || now - leadingSinceNanos >= WARM_UP_PERIOD.toNanos());
+        return leadingSinceNanos != null
+                && (!hasSeenOtherLeader || now - leadingSinceNanos >= WARM_UP_PERIOD.toNanos());
     }
 }

@@ -1,9 +1,9 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.operator.certificates.MountedCertificate;
+import dev.holdfast.operator.certificates.SelfManagedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.certificates.SelfManagedCertificate;
 import dev.holdfast.operator.http.LimitedHttpServer;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -73,11 +73,12 @@ final class OperatorApp implements AutoCloseable {
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injection(),
-                        new ApiServerLookup(client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
+                        new ApiServerLookup(
+                                client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
                         metrics::countAdmission));
         this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
-        this.leaderElection =
-                new LeaderElection(client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
+        this.leaderElection = new LeaderElection(
+                client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
         metrics.registerClockRecoveryCounter(redisClient);
         metrics.registerLeaderGauge(leaderElection::isLeading);
         metrics.registerLoopGauges(() -> currentLoops, leaderElection::isLeading);
@@ -101,7 +102,8 @@ final class OperatorApp implements AutoCloseable {
                 new SelfManagedCertificate.WebhookNames(config.namespace(), "holdfast-webhook", "holdfast");
         return config.webhookCertificateDirectory().isEmpty()
                 ? new SelfManagedCertificate(client, location, Clock.systemUTC(), server)
-                : new MountedCertificate(Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), server);
+                : new MountedCertificate(
+                        Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), server);
     }
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
@@ -166,7 +168,10 @@ final class OperatorApp implements AutoCloseable {
             case "/readyz", "/readyz/" -> {
                 List<String> notReadyReasons = notReadyReasons();
                 response.setStatusCode(notReadyReasons.isEmpty() ? 200 : 503)
-                        .end(notReadyReasons.isEmpty() ? "ok\n" : "not ready: " + String.join("; ", notReadyReasons) + '\n');
+                        .end(
+                                notReadyReasons.isEmpty()
+                                        ? "ok\n"
+                                        : "not ready: " + String.join("; ", notReadyReasons) + '\n');
             }
             case "/metrics", "/metrics/" ->
                 response.putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
@@ -182,7 +187,8 @@ final class OperatorApp implements AutoCloseable {
      */
     void start() throws InterruptedException {
         try {
-            healthServer.listen(config.healthPort(), "0.0.0.0")
+            healthServer
+                    .listen(config.healthPort(), "0.0.0.0")
                     .toCompletionStage()
                     .toCompletableFuture()
                     .get(LISTEN_TIMEOUT_SECONDS, TimeUnit.SECONDS);

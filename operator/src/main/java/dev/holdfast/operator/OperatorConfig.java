@@ -65,7 +65,10 @@ record OperatorConfig(
     static OperatorConfig read(Map<String, String> environment) {
         EnvironmentVariables variables = new EnvironmentVariables(environment);
         Optional<Map<String, Object>> clusterNodeSet = variables.parse(
-                "HOLDFAST_CLUSTER_NODE_SET", Optional.empty(), "a JSON object", text -> Optional.of(parseJsonObject(text)));
+                "HOLDFAST_CLUSTER_NODE_SET",
+                Optional.empty(),
+                "a JSON object",
+                text -> Optional.of(parseJsonObject(text)));
         return new OperatorConfig(
                 variables.require("HOLDFAST_NAMESPACE", "the operator's own namespace"),
                 variables.require("HOLDFAST_POD", "the name of the operator's own pod"),

@@ -11,9 +11,9 @@ import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.EndpointSync;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
@@ -96,15 +96,20 @@ final class ReconcileLoops implements AutoCloseable {
             NodeSetSettings settings,
             Map<String, Object> ownNodeSet,
             Metrics metrics) {
-        this.client = clientBuilder.withHttpClientFactory(TrimmingFactory.reportingTo(watchTracker))
+        this.client = clientBuilder
+                .withHttpClientFactory(TrimmingFactory.reportingTo(watchTracker))
                 .build();
-        this.skippedNamespaces = watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
+        this.skippedNamespaces =
+                watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
         Set<String> served = readableNamespaces(watched);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
         NodeClient yieldingClient = new PermitReleasingClient(nodes, threads);
         this.namespaceNodeSets = new NamespaceNodeSets(
-                yieldingClient, threads, new Quarantines(client, settings, new InjectedPodSource(), wallClock), System::nanoTime);
+                yieldingClient,
+                threads,
+                new Quarantines(client, settings, new InjectedPodSource(), wallClock),
+                System::nanoTime);
         this.operator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)
                 .withCloseClientOnStop(false)
@@ -120,7 +125,8 @@ final class ReconcileLoops implements AutoCloseable {
                 client,
                 yieldingClient,
                 sharedSets,
-                directoryContext -> new TenantDirectory(directoryContext, yieldingClient, namespaceNodeSets, wallClock, settings),
+                directoryContext ->
+                        new TenantDirectory(directoryContext, yieldingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
                 watchTracker::areCurrent,
                 settings);
@@ -136,13 +142,15 @@ final class ReconcileLoops implements AutoCloseable {
                 new LockAdmin(yieldingClient, nodeSetReconciler::credentials),
                 sharedSets);
         this.lockController = register(lockReconciler, served);
-        this.nodeSetController = register(nodeSetReconciler, served.isEmpty() ? served : settings.watchedNamespaces(served));
+        this.nodeSetController =
+                register(nodeSetReconciler, served.isEmpty() ? served : settings.watchedNamespaces(served));
         this.rollbackGuardPoller = new Poller(
                 "rollback-guard",
                 Duration.ofSeconds(1),
                 new RollbackGuard(client, settings.operatorNamespace(), this::cachedLocks, this::cachedNodeSets));
         this.refusedWorkloads = new RefusedWorkloads(client, served, lockReconciler::cachedPods, System::nanoTime);
-        this.refusedWorkloadsPoller = new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
+        this.refusedWorkloadsPoller =
+                new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
     }
 
     private Stream<DistributedLock> cachedLocks() {
@@ -150,7 +158,10 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     private Stream<RedisNodeSet> cachedNodeSets() {
-        return nodeSetController.getEventSourceManager().getControllerEventSource().list();
+        return nodeSetController
+                .getEventSourceManager()
+                .getControllerEventSource()
+                .list();
     }
 
     private final class InjectedPodSource implements Quarantines.ActivePods {
@@ -279,7 +290,10 @@ final class ReconcileLoops implements AutoCloseable {
     Optional<String> conflictWithPreviousInstallation() {
         return PreviousInstallation.findConflict(
                 settings.operatorNamespace(),
-                nodeSetController.getEventSourceManager().getControllerEventSource().list(),
+                nodeSetController
+                        .getEventSourceManager()
+                        .getControllerEventSource()
+                        .list(),
                 new InjectedPodSource().listCached());
     }
 
@@ -317,14 +331,16 @@ final class ReconcileLoops implements AutoCloseable {
         return clusterSetWithoutQuorum()
                 .filter(set -> RedisIsolationDetector.indicatesIsolation(
                         set.getStatus(),
-                        nodeSetController.getEventSourceManager()
+                        nodeSetController
+                                .getEventSourceManager()
                                 .getEventSourceFor(Pod.class)
                                 .getSecondaryResources(set)))
                 .isPresent();
     }
 
     private Optional<RedisNodeSet> clusterSetWithoutQuorum() {
-        return nodeSetController.getEventSourceManager()
+        return nodeSetController
+                .getEventSourceManager()
                 .getControllerEventSource()
                 .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
                 .filter(ReconcileLoops::hasAdmittedNodes)

@@ -116,7 +116,8 @@ final class ReconcileMetrics implements Metrics {
         } catch (Exception e) {
             registry.counter(
                             name + ".failure",
-                            controller.and("exception", unwrapCause(e).getClass().getSimpleName()))
+                            controller.and(
+                                    "exception", unwrapCause(e).getClass().getSimpleName()))
                     .increment();
             throw e;
         } finally {

@@ -67,7 +67,12 @@ final class RefusedWorkloads {
 
     /** The fields that are kept of a {@code FailedCreateEvent} Event. Kind, name and uid identify the workload. */
     private record FailedCreateEvent(
-            String namespace, String kind, String name, String uid, String lastTimestamp, boolean isRefusedByHoldfast) {}
+            String namespace,
+            String kind,
+            String name,
+            String uid,
+            String lastTimestamp,
+            boolean isRefusedByHoldfast) {}
 
     private final KubernetesClient client;
     private final Set<String> namespaces;
@@ -144,7 +149,8 @@ final class RefusedWorkloads {
                     .build());
             page.getItems().stream()
                     .flatMap(event -> parse(event).stream())
-                    .forEach(it -> last.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
+                    .forEach(it ->
+                            last.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
             next = page.getMetadata().getContinue();
         } while (next != null && !next.isEmpty() && last.size() < MAX_WORKLOADS);
     }
@@ -155,7 +161,9 @@ final class RefusedWorkloads {
                 || involved.getUid() == null
                 || event.getLastTimestamp() == null
                 || !GROUP_BY_KIND.containsKey(Objects.toString(involved.getKind(), ""))
-                || !VALID_NAME_PATTERN.matcher(Objects.toString(involved.getName(), "")).matches()) {
+                || !VALID_NAME_PATTERN
+                        .matcher(Objects.toString(involved.getName(), ""))
+                        .matches()) {
             return Optional.empty();
         }
         return Optional.of(new FailedCreateEvent(

@@ -44,7 +44,8 @@ final class RollbackGuard implements Runnable {
     @Override
     public void run() {
         Map<String, String> wanted = new TreeMap<>();
-        firstQualifiedName(sets.get().filter(set -> !NodeSetNames.sharingClusters(set).isEmpty()))
+        firstQualifiedName(sets.get()
+                        .filter(set -> !NodeSetNames.sharingClusters(set).isEmpty()))
                 .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
         firstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
         firstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
@@ -70,7 +71,8 @@ final class RollbackGuard implements Runnable {
     }
 
     private void writeAnnotations(Map<String, String> annotations) {
-        Secret found = client.secrets().inNamespace(namespace).withName(SECRET_NAME).get();
+        Secret found =
+                client.secrets().inNamespace(namespace).withName(SECRET_NAME).get();
         if (found == null && !annotations.isEmpty()) {
             client.resource(new SecretBuilder()
                             .withNewMetadata()

@@ -235,7 +235,9 @@ class CrdRulesTest {
                 .formatted(Serialization.asJson(definition.require().getSpec()));
         definition.patch(PatchContext.of(PatchType.JSON), WITHOUT_RULES_FOR_ENDPOINTS);
         try {
-            await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> apply(client, "RedisNodeSet", "old", external));
+            await().atMost(AWAIT_TIMEOUT)
+                    .ignoreExceptions()
+                    .untilAsserted(() -> apply(client, "RedisNodeSet", "old", external));
         } finally {
             definition.patch(PatchContext.of(PatchType.JSON), restore);
         }

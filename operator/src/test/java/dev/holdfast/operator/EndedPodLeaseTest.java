@@ -44,7 +44,8 @@ class EndedPodLeaseTest {
             pods.runSidecar("web-1");
             try (Redlock holder = team.nodes("web").open("web-1");
                     Redlock next = team.nodes("web").open("web-2")) {
-                long token = ((Acquired) holder.acquire(LOCK, AWAIT_TIMEOUT)).lease().fencingToken();
+                long token =
+                        ((Acquired) holder.acquire(LOCK, AWAIT_TIMEOUT)).lease().fencingToken();
                 pods.reportAcquired("web-1", "web", token);
                 team.asTeam.awaitHolder("web", "web-1:" + token);
                 pods.report("web-1", "web", "NotHeld", "stopping");

@@ -1,9 +1,9 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.webhook.SlowCallers.REQUEST_HEAD;
-import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
-import static dev.holdfast.operator.webhook.SlowCallers.post;
 import static dev.holdfast.operator.webhook.SlowCallers.incompleteRequest;
+import static dev.holdfast.operator.webhook.SlowCallers.post;
+import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -89,7 +89,8 @@ class FloodTest {
                     complete.add(atWebhook.connectTls(post(annotated(review, 3_000_000))));
                 }
                 assertAdmitted(apiServer, review);
-                assertThat(complete).allSatisfy(it -> assertThat(readResponse(it)).containsPattern("^HTTP/1.1 (200|503)"));
+                assertThat(complete)
+                        .allSatisfy(it -> assertThat(readResponse(it)).containsPattern("^HTTP/1.1 (200|503)"));
                 assertThat(readResponse(atWebhook.connectTls(post(withContainers(review, "{},".repeat(40_000))))))
                         .startsWith("HTTP/1.1 400")
                         .contains("at most 5000 containers");

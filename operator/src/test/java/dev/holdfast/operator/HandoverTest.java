@@ -84,7 +84,8 @@ class HandoverTest {
 
         pods.setContainersReady("web-new", true);
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
         // The Event is written after the annotation.
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.list(Event.class))
@@ -121,7 +122,8 @@ class HandoverTest {
         await().atMost(AWAIT_TIMEOUT).untilTrue(hasFailed);
         assertNoHandoverIsRequested();
         pods.setContainersReady("web-new", true);
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
     }
 
     @Test
@@ -133,14 +135,16 @@ class HandoverTest {
 
         pods.reportCampaigning("web-idle", "payments");
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-idle"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-idle"));
     }
 
     @Test
     void aPodIsNamedInOneRequestOnly() {
         rollOut(GATED);
         pods.setContainersReady("web-new", true);
-        await().atMost(AWAIT_TIMEOUT).until(() -> !pods.handoverAnnotation("web-old", "payments").isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> !pods.handoverAnnotation("web-old", "payments").isEmpty());
         // Another old pod won. A second request to the same new pod could repeat this forever.
         pods.reportHeld("web-other", "payments", 200);
         namespace.awaitHolder("payments", "web-other:200");
@@ -154,7 +158,8 @@ class HandoverTest {
         rollOut("{exposure: {service: {ports: [{port: 80}]}}}");
         assertNoHandoverIsRequested();
         pods.setContainersReady("web-new", true);
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
     }
 
     @Test
@@ -177,10 +182,12 @@ class HandoverTest {
         pods.create("alone", "10.1.1.9", "reports");
         pods.setDeletionCost("alone", "7");
         pods.reportHeld("alone", "reports", 300);
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("reports").equals(List.of("alone")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("reports").equals(List.of("alone")));
         assertThat(pods.deletionCost("alone")).isEqualTo("7");
         pods.killSidecar("alone");
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("reports").isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("reports").isEmpty());
         assertThat(pods.deletionCost("alone")).isEqualTo("7");
     }
 
@@ -209,6 +216,7 @@ class HandoverTest {
 
         pods.reportHeld("db-0", "payments", 100);
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("db-0", "payments").equals("100 db-1"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("db-0", "payments").equals("100 db-1"));
     }
 }

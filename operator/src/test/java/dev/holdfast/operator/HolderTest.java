@@ -62,8 +62,10 @@ class HolderTest {
         pods.reportHeld("app-1", "payments", 100);
 
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
 
         assertThat(namespace.status("payments").orElseThrow().holders())
                 .extracting(DistributedLockStatus.Holder::pod)
@@ -73,8 +75,10 @@ class HolderTest {
         pods.reportHeld("app-2", "payments", 200);
 
         namespace.awaitHolder("payments", "app-2:200");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("False"));
         assertThat(namespace.status("payments").orElseThrow().transitions()).isEqualTo(2);
@@ -119,8 +123,10 @@ class HolderTest {
         pods.reportHeld("app-2", "payments", 300);
         pods.reportHeld("app-1", "payments", 100, 1);
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2", "10.1.1.1")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-2")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2", "10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-2")));
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.status("payments").orElseThrow())
                         .satisfies(status -> {
@@ -136,8 +142,10 @@ class HolderTest {
         pods.reportCampaigning("app-2", "payments");
         pods.reportHeld("app-3", "payments", 400);
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.3", "10.1.1.1")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-3")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.3", "10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-3")));
     }
 
     /** If the endpoint were emptied first, kube-proxy would delay the next holder, because it batches changes. */
@@ -160,15 +168,19 @@ class HolderTest {
         assertThat(seen).containsExactly(List.of("10.1.1.1"), List.of("10.1.1.2"));
 
         pods.reportCampaigning("app-2", "payments");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").isEmpty());
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").isEmpty());
     }
 
     /** Returns how long the lock had no holder. */
     private Duration moveFromAppOneToAppTwo(long token, List<List<String>> seen) throws Exception {
         pods.reportHeld("app-1", "payments", token);
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
 
         try (AutoCloseable _ = namespace.observeEndpoints("payments", seen::add)) {
             long released = System.nanoTime();
@@ -176,8 +188,10 @@ class HolderTest {
             namespace.awaitHolder("payments", "");
             pods.reportHeld("app-2", "payments", token + 100);
             Duration withoutHolder = Duration.ofNanos(System.nanoTime() - released);
-            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-            await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
             await().atMost(AWAIT_TIMEOUT).until(() -> seen.contains(List.of("10.1.1.2")));
             return withoutHolder;
         }
@@ -189,7 +203,8 @@ class HolderTest {
 
         exposeWithShopdb();
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
         assertThat(namespace.list(EndpointSlice.class)).isEmpty();
         assertThat(namespace.lockCondition("payments", "Ready").getMessage())
                 .contains("Service refused", "delete it, or choose another name");
@@ -213,7 +228,8 @@ class HolderTest {
                         .endMetadata()
                         .build());
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(EndpointSlice.class).isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.list(EndpointSlice.class).isEmpty());
         namespace.awaitLock("payments", "Ready", "ObjectRefused");
     }
 

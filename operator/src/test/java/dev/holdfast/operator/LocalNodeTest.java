@@ -101,7 +101,8 @@ class LocalNodeTest {
                     assertThat(rule.getPorts()).hasSize(1);
                 });
         assertThat(namespace.list(PodDisruptionBudget.class)).hasSize(1);
-        assertThat(login.mountedFiles(node())).containsOnlyKeys("redis.conf", "users.acl", "ca.crt", "tls.crt", "tls.key");
+        assertThat(login.mountedFiles(node()))
+                .containsOnlyKeys("redis.conf", "users.acl", "ca.crt", "tls.crt", "tls.key");
         assertThat(namespace.list(Secret.class))
                 .filteredOn(secret -> secret.getData().containsKey("ca.key"))
                 .extracting(secret -> secret.getMetadata().getName())
@@ -117,7 +118,8 @@ class LocalNodeTest {
                 .isEmpty();
         assertThat(NodeSetResolution.of(namespace.nodeSet("eu"), "waw"))
                 .isInstanceOfSatisfying(
-                        NodeSetResolution.Waiting.class, it -> assertThat(it.reason()).isEqualTo("ClusterNameMissing"));
+                        NodeSetResolution.Waiting.class,
+                        it -> assertThat(it.reason()).isEqualTo("ClusterNameMissing"));
         assertThat(NodeSetResolution.of(namespace.nodeSet("eu"), "fra"))
                 .isInstanceOfSatisfying(
                         NodeSetResolution.Ready.class,

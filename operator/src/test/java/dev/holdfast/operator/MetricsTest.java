@@ -231,11 +231,13 @@ class MetricsTest {
         try (TestKubernetesNodes machines = new TestKubernetesNodes(namespace)) {
             namespace.createNodeSet("crowded", "{}");
             machines.runNodeSet("crowded", "a", "a", "b");
-            await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 1.0\n"));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 1.0\n"));
 
             server.client().resource(namespace.nodeSet("crowded")).delete();
 
-            await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
         }
     }
 
@@ -257,7 +259,8 @@ class MetricsTest {
         assertThat(Objects.requireNonNull(namespace.lock(lock).getStatus().holder())
                         .fencingToken())
                 .isEqualTo(token);
-        await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
 
         pods.report("web-1", lock, "Held", "with holdfast-run, " + holds);
 

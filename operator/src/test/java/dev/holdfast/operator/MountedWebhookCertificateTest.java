@@ -127,7 +127,8 @@ class MountedWebhookCertificateTest {
     }
 
     private void awaitServed(Leaf leaf) {
-        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(presented()).isEqualTo(leaf.certificate()));
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(() -> assertThat(presented()).isEqualTo(leaf.certificate()));
     }
 
     /** Waits until the webhook injects a pod. */
@@ -226,8 +227,8 @@ class MountedWebhookCertificateTest {
                                 + ", by which the API server calls the webhook, but for webhook.example"),
                 new BadSecret(
                         "an expired certificate",
-                        (secret, authority) -> secret.put(authority.issue(
-                                LeafSpec.of(NAME).during(now.minus(Duration.ofDays(2)), now.minus(Duration.ofDays(1))))),
+                        (secret, authority) -> secret.put(authority.issue(LeafSpec.of(NAME)
+                                .during(now.minus(Duration.ofDays(2)), now.minus(Duration.ofDays(1))))),
                         "the certificate expired at "),
                 new BadSecret(
                         "another key",
@@ -241,8 +242,8 @@ class MountedWebhookCertificateTest {
                         "tls.crt is not PEM of certificates"),
                 new BadSecret(
                         "no key",
-                        (secret, authority) -> secret.put(
-                                Map.of("tls.crt", authority.issue(LeafSpec.of(NAME)).chain())),
+                        (secret, authority) -> secret.put(Map.of(
+                                "tls.crt", authority.issue(LeafSpec.of(NAME)).chain())),
                         "tls.key is missing in "));
     }
 

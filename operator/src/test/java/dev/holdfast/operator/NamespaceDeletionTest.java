@@ -50,7 +50,8 @@ class NamespaceDeletionTest {
         };
         MeterRegistry registry = new SimpleMeterRegistry();
 
-        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace, deleteFirst, new ReconcileMetrics(registry))) {
+        try (TestReconcileLoops _ =
+                TestReconcileLoops.start(server, namespace, deleteFirst, new ReconcileMetrics(registry))) {
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> registry.find("operator.sdk.events.delete")
                                     .counters()

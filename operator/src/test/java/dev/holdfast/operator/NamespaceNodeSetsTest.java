@@ -144,7 +144,8 @@ class NamespaceNodeSetsTest {
 
     private static Credentials credentials(TestNamespace namespace) {
         Secret secret = Objects.requireNonNull(namespace.secret(CREDENTIALS));
-        return new Credentials(SecretStore.decodedValue(secret, "username"), SecretStore.decodedValue(secret, "password"));
+        return new Credentials(
+                SecretStore.decodedValue(secret, "username"), SecretStore.decodedValue(secret, "password"));
     }
 
     private static Acquired acquire(Redlock sidecar) throws InterruptedException {
@@ -455,7 +456,8 @@ class NamespaceNodeSetsTest {
     void aNewLeaderWithAStaleCacheKeepsAllNamespaces() throws Exception {
         ReconcileLoops before = loops;
         clients = server.operatorClients(operator.name())
-                .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new WatchEventDropper("secrets")));
+                .withHttpClientBuilderConsumer(
+                        http -> http.addOrReplaceInterceptor("stale", new WatchEventDropper("secrets")));
         AtomicInteger calls = new AtomicInteger();
         loops = loops(new PermitReleasingClient(redis.nodes(), new PermitReleaser() {
             @Override

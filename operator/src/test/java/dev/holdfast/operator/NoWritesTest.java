@@ -54,7 +54,8 @@ class NoWritesTest {
         namespace.pods().create("app-2", "10.1.1.2", "payments");
         namespace.pods().reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().podsWithHolderLabel("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.pods().podsWithHolderLabel("payments").equals(List.of("app-1")));
         await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("pay").equals(List.of("10.1.1.1")));
         namespace.awaitLock("payments", "Ready", "Ready");
         namespace.pods().waitToStart("app-2", "payments");

@@ -113,7 +113,8 @@ class NodeSecretsChangeTest {
 
             rotate(request);
 
-            await().atMost(AWAIT_TIMEOUT).until(() -> !text(CREDENTIALS, "password").equals(before));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> !text(CREDENTIALS, "password").equals(before));
             long changed = System.nanoTime();
             assertThat(accepted()).isEqualTo(2);
             namespace.awaitNodeSet("default", "UpToDate", "ChangingPassword");

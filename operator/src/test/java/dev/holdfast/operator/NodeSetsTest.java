@@ -89,7 +89,8 @@ class NodeSetsTest {
         namespace.createNodeSet("default", "{}");
         namespace.createLock("payments", "{}");
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 3);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.list(StatefulSet.class).size() == 3);
         for (int slot = 0; slot < 3; slot++) {
             StatefulSet node = server.client()
                     .apps()
@@ -133,7 +134,8 @@ class NodeSetsTest {
                 {podLabels: {example.com/team: a, empty: "", sidecar.istio.io/inject: "false"},
                  podAnnotations: {karpenter.sh/do-not-disrupt: "true"}}""");
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
         assertThat(template().getMetadata().getAnnotations()).containsEntry("karpenter.sh/do-not-disrupt", "true");
         assertThat(node().getMetadata().getLabels()).containsEntry("example.com/team", "a");
 
@@ -185,7 +187,8 @@ class NodeSetsTest {
         namespace.createLock(
                 "payments",
                 "{holders: 3, leaseDuration: 5s, maxHold: 1h, appHealth: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 2}}");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 3);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.list(StatefulSet.class).size() == 3);
         namespace.makeReady("holdfast-default-0");
         namespace.makeReady("holdfast-default-1");
         assertThat(loops.nodes.admitted).isEmpty();

@@ -69,7 +69,8 @@ class NodeUsersTest {
     }
 
     private static String password(TestNamespace namespace) {
-        return SecretStore.decodedValue(Objects.requireNonNull(namespace.secret("holdfast-default-credentials")), "password");
+        return SecretStore.decodedValue(
+                Objects.requireNonNull(namespace.secret("holdfast-default-credentials")), "password");
     }
 
     private static boolean accepts(RedisNodeClient nodes, TestNamespace namespace, String password) {

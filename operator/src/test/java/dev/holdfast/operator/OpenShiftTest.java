@@ -83,7 +83,8 @@ class OpenShiftTest {
         try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createNodeSet("plain", "{}");
             namespace.createNodeSet("encrypted", "{tls: 'On'}");
-            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 6);
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> namespace.list(StatefulSet.class).size() == 6);
         }
         return namespace.list(StatefulSet.class).stream()
                 .map(node -> node.getSpec().getTemplate().getSpec())

@@ -70,9 +70,11 @@ class OperatorClientTest {
                 Locks.class);
 
         // The SDK copies each resource before it is reconciled.
-        assertThat(UnknownValues.describeUnknownValue(json.clone(list.getItems().getFirst())).orElseThrow())
+        assertThat(UnknownValues.describeUnknownValue(json.clone(list.getItems().getFirst()))
+                        .orElseThrow())
                 .startsWith("this version of the operator does not know " + unknown);
-        assertThat(UnknownValues.describeUnknownValue(list.getItems().getLast())).isEmpty();
+        assertThat(UnknownValues.describeUnknownValue(list.getItems().getLast()))
+                .isEmpty();
         assertThat(list.getItems().getLast().getSpec().mode()).isEqualTo(Mode.Mutex);
     }
 

@@ -123,7 +123,8 @@ class OutagesTest {
             await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
                             pods.condition("app-1", "superseded").getStatus().equals("False"));
-            await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("superseded").equals(List.of("app-2")));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> pods.podsWithHolderLabel("superseded").equals(List.of("app-2")));
             assertThat(namespace.holderOf("quiet")).isEqualTo("app-1:30");
             assertThat(again.nodes.admitted).isEmpty();
         }

@@ -110,7 +110,8 @@ class OwnNodesTest {
     void start() throws Exception {
         server.client().resource(Webhooks.localService()).serverSideApply();
         replica.start();
-        await().atMost(AWAIT_TIMEOUT.multipliedBy(2)).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(2))
+                .until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
         editWebhooks(this::pointAtTheReplica);
         // The API server loads webhooks and policies with a delay.
         await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {

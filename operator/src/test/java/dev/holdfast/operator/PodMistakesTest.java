@@ -68,7 +68,9 @@ class PodMistakesTest {
     @BeforeAll
     void install() {
         // The policies of the last test class may still apply.
-        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> namespace.apply(pod("earlier", "", LOCKS)));
+        await().atMost(AWAIT_TIMEOUT)
+                .ignoreExceptions()
+                .untilAsserted(() -> namespace.apply(pod("earlier", "", LOCKS)));
         // An error in an expression becomes a warning, so that "no warning" also means "no error".
         chart.ofKind(ValidatingAdmissionPolicy.class).stream()
                 .filter(policy -> policy.getMetadata().getName().endsWith("-warnings"))

@@ -72,7 +72,8 @@ class PreferAndCordonTest {
 
         namespace.pods().reportHeld("a", LOCK, 200); // Now it has held for long.
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
         assertThat(pods.events("BetterPodDidNotAcquire")).isEmpty();
     }
 
@@ -108,7 +109,8 @@ class PreferAndCordonTest {
         new TestKubernetesNodes(namespace).add("c", "d");
         holdInZoneC("{}");
         pods.create("d", "d", Duration.ZERO);
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
 
         // The pause gives a hasty operator time to act. On busy cores, kubectl may start too slowly for this test.
         for (String machine : List.of("c", "d")) {
@@ -130,7 +132,8 @@ class PreferAndCordonTest {
         server.kubectl("cordon", "e");
         pods.create("d", "d", Duration.ZERO);
         pods.create("e", "e", Duration.ZERO);
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 3);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.status(LOCK).orElseThrow().candidates() == 3);
 
         server.kubectl("cordon", "c");
 

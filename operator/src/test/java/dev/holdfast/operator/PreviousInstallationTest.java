@@ -115,7 +115,8 @@ class PreviousInstallationTest {
         server.client().resource(old).updateStatus();
         try (OperatorApp operator = operatorIn("moved")) {
             operator.start();
-            await().atMost(AWAIT_TIMEOUT).until(() -> operator.notReadyReasons().toString(), it -> it.contains("pod team/app-1"));
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> operator.notReadyReasons().toString(), it -> it.contains("pod team/app-1"));
             assertThat(operator.isLeading()).isFalse();
 
             deletePod();
@@ -124,8 +125,8 @@ class PreviousInstallationTest {
             assertThat(operator.notReadyReasons().toString()).doesNotContain("team/app-1");
             // From now on, the old set stops no replica.
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() ->
-                            !CapacityCondition.isPresentIn(server.client().resource(old).get()));
+                    .until(() -> !CapacityCondition.isPresentIn(
+                            server.client().resource(old).get()));
         }
     }
 

@@ -287,7 +287,10 @@ class QuarantineBoundsTest {
         assertThat(read()).isEqualTo(LONGEST);
 
         startLeader();
-        await().during(LONGEST.multipliedBy(2)).atMost(AWAIT_TIMEOUT).pollInSameThread().until(this::bound, LONGEST::equals);
+        await().during(LONGEST.multipliedBy(2))
+                .atMost(AWAIT_TIMEOUT)
+                .pollInSameThread()
+                .until(this::bound, LONGEST::equals);
         shop.pods().create("newer", "10.0.0.2", "payments");
         Instant goneAt = Instant.now();
         shop.pods().delete("older");
@@ -370,7 +373,9 @@ class QuarantineBoundsTest {
         await().atMost(AWAIT_TIMEOUT).until(() -> !file("orders").isLeaseLimitRequired());
         assertThat(read()).isEqualTo(LONGEST);
         shop.pods().delete("older");
-        await().during(ofSeconds(2)).atMost(AWAIT_TIMEOUT).until(() -> !file("orders").isLeaseLimitRequired());
+        await().during(ofSeconds(2))
+                .atMost(AWAIT_TIMEOUT)
+                .until(() -> !file("orders").isLeaseLimitRequired());
     }
 
     @Test

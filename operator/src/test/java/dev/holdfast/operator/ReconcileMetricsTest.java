@@ -56,7 +56,8 @@ class ReconcileMetricsTest {
                         .inNamespace(namespace)
                         .create();
             }
-            await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(queued()).isEqualTo(3));
+            await().atMost(AWAIT_TIMEOUT)
+                    .untilAsserted(() -> assertThat(queued()).isEqualTo(3));
 
             // When
             client.secrets().inNamespace(namespace).withName("deleted").delete();
@@ -65,7 +66,8 @@ class ReconcileMetricsTest {
             reconciler.gate.complete(null);
 
             // Then
-            await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(queued()).isZero());
+            await().atMost(AWAIT_TIMEOUT)
+                    .untilAsserted(() -> assertThat(queued()).isZero());
         } finally {
             reconciler.gate.complete(null);
             operator.stop();

@@ -106,7 +106,8 @@ class ReleasedObjectsTest {
     }
 
     private void awaitReconciled(String set) {
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.nodeSet(set).getStatus().observedGeneration() > 0);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.nodeSet(set).getStatus().observedGeneration() > 0);
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(namespace.nodeSet(set).getStatus().conditions())

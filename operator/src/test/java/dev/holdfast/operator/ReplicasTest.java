@@ -43,8 +43,8 @@ class ReplicasTest {
                 .untilAsserted(() -> assertThat(one.isLeader()).as(one.log()).isTrue());
         two = OperatorProcess.start(server, directory, "holdfast-operator-2");
         await().atMost(TAKE_OVER)
-                .untilAsserted(
-                        () -> assertThat(two.probeSucceeds("/readyz")).as(two.log()).isTrue());
+                .untilAsserted(() ->
+                        assertThat(two.probeSucceeds("/readyz")).as(two.log()).isTrue());
     }
 
     @AfterEach
@@ -117,7 +117,8 @@ class ReplicasTest {
         namespace.pods().reportHeld("app-2", "payments", 200);
 
         await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().podsWithHolderLabel("payments"), List.of("app-2")::equals);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.pods().podsWithHolderLabel("payments"), List.of("app-2")::equals);
         assertThat(namespace.pods().condition("app-1", "payments").getReason()).isEqualTo("Superseded");
         assertThat(identity(server.client()))
                 .as("the lease has not expired yet")

@@ -130,8 +130,8 @@ class RestoreTest {
                         .resource(object)
                         .patch(
                                 PatchContext.of(PatchType.JSON_MERGE),
-                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.EXCLUDE_FROM_BACKUP + "\":"
-                                        + label + "}}}"));
+                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.EXCLUDE_FROM_BACKUP
+                                        + "\":" + label + "}}}"));
 
         try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             server.grantAdoption(() -> namespace.nodeSetCondition("default", "UpToDate"));
@@ -179,7 +179,8 @@ class RestoreTest {
         restoreFile("{\"namespace\":\"" + namespace.name()
                 + "\",\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"1s\"}}");
 
-        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new WatchEventDropper("pods"))) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(
+                server, namespace, server.operatorConfig(Chart.NAMESPACE), new WatchEventDropper("pods"))) {
             namespace.pods().create("app-1", "10.1.1.1", "payments");
             namespace.createLock("payments", "{}");
             namespace.bringUpNodes();

@@ -114,7 +114,8 @@ class RightsTest {
                 ClusterRedis redis = new ClusterRedis(server.client(), Chart.NAMESPACE)) {
             try (OperatorApp first = new OperatorApp(config, account.client(), nodes(redis))) {
                 first.start();
-                await().atMost(AWAIT_TIMEOUT).until(() -> first.notReadyReasons().isEmpty());
+                await().atMost(AWAIT_TIMEOUT)
+                        .until(() -> first.notReadyReasons().isEmpty());
             }
             damageTheCertificate(server);
             // A new leader looks for refused pods at once.

@@ -141,7 +141,9 @@ class RoutingByRedisTest {
 
         RedisNodeSet recreated = namespace.nodeSet("own");
         recreated.getMetadata().setUid("another");
-        assertThatThrownBy(() -> leader.nodeSetReconciler.credentials(recreated), "a new set must not get the old password")
+        assertThatThrownBy(
+                        () -> leader.nodeSetReconciler.credentials(recreated),
+                        "a new set must not get the old password")
                 .hasMessageContaining("cannot be read now");
 
         unreported.release().get();
@@ -201,7 +203,12 @@ class RoutingByRedisTest {
                 nodes,
                 Set.of(namespace.name()),
                 new NodeSetSettings(
-                        Chart.NAMESPACE, TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), "", false, "sidecar"),
+                        Chart.NAMESPACE,
+                        TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT,
+                        Optional.empty(),
+                        "",
+                        false,
+                        "sidecar"),
                 Map.of(),
                 Metrics.NOOP);
         started.add(loops);

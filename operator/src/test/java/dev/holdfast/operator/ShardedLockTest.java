@@ -225,7 +225,8 @@ class ShardedLockTest {
     }
 
     private void awaitHeldBy(String pods) {
-        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(status().heldBy()).isEqualTo(pods));
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(() -> assertThat(status().heldBy()).isEqualTo(pods));
     }
 
     private DistributedLockStatus status() {

@@ -297,7 +297,8 @@ class SharedOutagesTest {
         server.client().resource(record).delete();
         cluster.startOperator();
 
-        await().atMost(AWAIT_TIMEOUT).until(() -> cluster.operatorNamespace.exists(Secret.class, SharedInstallation.USERS_SECRET));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> cluster.operatorNamespace.exists(Secret.class, SharedInstallation.USERS_SECRET));
         Secret restored = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
         // The bounds of quarantines must not return; see QuarantineBoundsTest.
         List.of(record, restored).forEach(secret -> secret.getData().remove("lease-bounds"));

@@ -150,7 +150,8 @@ class SilentConnectionsTest {
             }
         };
 
-        assertThatThrownBy(() -> TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), spoilWatches))
+        assertThatThrownBy(() -> TestReconcileLoops.start(
+                        server, namespace, server.operatorConfig(Chart.NAMESPACE), spoilWatches))
                 .hasStackTraceContaining("400 on websocket");
     }
 

@@ -131,7 +131,9 @@ class StaleClaimsTest {
         List<String> versions = versions("web", "jobs");
         cluster.stopOperator();
         cluster.startOperator();
-        await().during(LEASE.multipliedBy(2)).atMost(AWAIT_TIMEOUT).until(() -> versions("web", "jobs"), versions::equals);
+        await().during(LEASE.multipliedBy(2))
+                .atMost(AWAIT_TIMEOUT)
+                .until(() -> versions("web", "jobs"), versions::equals);
         areWithdrawn.run();
 
         pods.reportCampaigning("web-1", "web");
@@ -194,7 +196,8 @@ class StaleClaimsTest {
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.annotation("batch-1", "nudge.holdfast.dev/batch"), it -> it.startsWith("20 "));
         shard.release().get();
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.condition("batch-1", "batch").getReason(), "Superseded"::equals);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.condition("batch-1", "batch").getReason(), "Superseded"::equals);
 
         team.mergePatch(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":null}}");
 

@@ -84,7 +84,8 @@ class SuspensionTest {
             suspend("web", true);
 
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() -> pods.handoverAnnotation("web-1", "web").equals(first.fencingToken() + " holdfast-suspend"));
+                    .until(() ->
+                            pods.handoverAnnotation("web-1", "web").equals(first.fencingToken() + " holdfast-suspend"));
             team.asTeam.awaitLock("web", "Suspended", "HandingOver");
             assertThat(suspended("web").getMessage()).contains("pod web-1");
             assertThat(team.asTeam.configuration("web")).containsIgnoringWhitespaces("\"suspend\": true");
@@ -217,7 +218,8 @@ class SuspensionTest {
     private static void awaitQuarantine(Redlock sidecar) {
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> sidecar.nodeStatus().stream().anyMatch(node -> node.state() == State.QUARANTINED));
-        await().atMost(AWAIT_TIMEOUT).until(() -> sidecar.nodeStatus().stream().allMatch(node -> node.state() == State.VOTING));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> sidecar.nodeStatus().stream().allMatch(node -> node.state() == State.VOTING));
     }
 
     private Redlock start(String pod, String lock) {
@@ -298,8 +300,10 @@ class SuspensionTest {
 
             team.mergePatch(DistributedLock.class, "rows", "{\"spec\":{\"shards\":8}}");
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() ->
-                            team.asTeam.lockCondition("rows", "Ready").getMessage().contains("ready for 8: rows-2;"));
+                    .until(() -> team.asTeam
+                            .lockCondition("rows", "Ready")
+                            .getMessage()
+                            .contains("ready for 8: rows-2;"));
             assertThat(team.asTeam.configuration("rows"))
                     .containsIgnoringWhitespaces("\"nextShards\":8")
                     .doesNotContain("suspend");
@@ -397,7 +401,8 @@ class SuspensionTest {
     }
 
     private static void awaitRefusal(Runnable step, String why) {
-        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
     }
 
     @Test
@@ -413,8 +418,10 @@ class SuspensionTest {
 
         showContainer("blind-1", "{\"running\":{\"startedAt\":\"2026-01-01T12:00:00Z\"}}");
         await().atMost(AWAIT_TIMEOUT)
-                .until(() ->
-                        team.asTeam.lockCondition("blind", "Degraded").getStatus().isEmpty());
+                .until(() -> team.asTeam
+                        .lockCondition("blind", "Degraded")
+                        .getStatus()
+                        .isEmpty());
 
         pods.reportNoQuorum("blind-1", "blind");
         team.asTeam.awaitLock("blind", "Degraded", "RunsWithoutLock");

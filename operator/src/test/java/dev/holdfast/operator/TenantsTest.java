@@ -185,7 +185,8 @@ class TenantsTest {
 
     private boolean mayA(String verb, String group, String resource, String namespace) {
         String[] parts = (resource + '/').split("/", -1);
-        return a.asTeam.client()
+        return a.asTeam
+                .client()
                 .authorization()
                 .v1()
                 .selfSubjectAccessReview()
@@ -285,7 +286,8 @@ class TenantsTest {
         Pod injected = a.dryRunCreate(a.pod("app", "payments"));
         List<StatefulSet> nodes = cluster.operatorNamespace.list(StatefulSet.class);
 
-        assertThat(Stream.of(a.asTeam, b.asTeam, cluster.operatorNamespace).flatMap(it -> it.list(ConfigMap.class).stream()))
+        assertThat(Stream.of(a.asTeam, b.asTeam, cluster.operatorNamespace)
+                        .flatMap(it -> it.list(ConfigMap.class).stream()))
                 .isEmpty();
         assertThat(nodes).hasSameSizeAs(NODES);
         assertThat(Serialization.asJson(nodes)).doesNotContainIgnoringCase("configMap");
@@ -321,7 +323,8 @@ class TenantsTest {
         assertThat(shared.allows(Chart.NAMESPACE, operator, sharedNode, REDIS_PORT))
                 .isTrue();
         assertThat(ofB.allows(Chart.NAMESPACE, operator, nodeOfB, REDIS_PORT)).isTrue();
-        b.asTeam.list(RedisNodeSet.class)
+        b.asTeam
+                .list(RedisNodeSet.class)
                 .forEach(set -> b.asAdmin.client().resource(set).delete());
     }
 
@@ -437,7 +440,8 @@ class TenantsTest {
                   labels: {app.kubernetes.io/managed-by: holdfast, app.kubernetes.io/component: holder}
                   ownerReferences: [%2$s]
                 spec: {ports: [{port: 80}]}
-                """.formatted(owner(cluster.operatorNamespace.nodeSet("cluster")), owner(b.asTeam.lock("payments")), everything));
+                """.formatted(
+                owner(cluster.operatorNamespace.nodeSet("cluster")), owner(b.asTeam.lock("payments")), everything));
         a.runPod("rival", "payments", "10.1.1.1");
         a.asAdmin.pods().reportHeld("rival", "payments", leaseOfB.fencingToken() + 1);
 
@@ -472,7 +476,8 @@ class TenantsTest {
         }
 
         assertThatTeamBGoesOn();
-        objects.forEach(object -> a.mergePatch(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":null}}"));
+        objects.forEach(
+                object -> a.mergePatch(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":null}}"));
         awaitLoginOfA();
     }
 

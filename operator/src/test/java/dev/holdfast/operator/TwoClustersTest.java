@@ -138,7 +138,9 @@ class TwoClustersTest {
                 "cluster dub has a lock of this name on other Redis nodes");
 
         dub.deleteLock("billing");
-        await().during(Duration.ofSeconds(5)).atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("billing") == null);
+        await().during(Duration.ofSeconds(5))
+                .atMost(AWAIT_TIMEOUT)
+                .until(() -> fra.shop.configuration("billing") == null);
         dub.pods.delete("billing-0");
         await().atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("billing") != null);
     }
@@ -373,7 +375,8 @@ class TwoClustersTest {
     /** Does what a sidecar does with the operator's request. */
     private static void obey(NamedCluster cluster, Election holder, String successor) {
         ResignRequest wanted = new ResignRequest(awaitLeading(holder), successor);
-        await().atMost(AWAIT_TIMEOUT).until(() -> cluster.pods.handoverAnnotation("payments-0", "payments"), wanted.text()::equals);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> cluster.pods.handoverAnnotation("payments-0", "payments"), wanted.text()::equals);
         holder.handOver(wanted.token(), successor);
     }
 
@@ -382,7 +385,8 @@ class TwoClustersTest {
     }
 
     private static long awaitLeading(Election election) {
-        Leadership leading = await().atMost(AWAIT_TIMEOUT).until(election::leadership, Leadership.Leading.class::isInstance);
+        Leadership leading =
+                await().atMost(AWAIT_TIMEOUT).until(election::leadership, Leadership.Leading.class::isInstance);
         return ((Leadership.Leading) leading).fencingToken();
     }
 

@@ -11,7 +11,8 @@ record RbacPermission(String verb, String group, String resource) {
     static Stream<RbacPermission> of(PolicyRule rule) {
         return rule.getApiGroups().stream()
                 .flatMap(group -> rule.getResources().stream()
-                        .flatMap(resource -> rule.getVerbs().stream().map(verb -> new RbacPermission(verb, group, resource))));
+                        .flatMap(resource ->
+                                rule.getVerbs().stream().map(verb -> new RbacPermission(verb, group, resource))));
     }
 
     /** An apply that creates an object needs the right to create too. */

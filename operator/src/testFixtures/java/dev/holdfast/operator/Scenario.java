@@ -90,8 +90,10 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
         namespace.awaitHolder("payments", "app-1:100");
         pods.reportHeld("app-2", "payments", 200);
         namespace.awaitHolder("payments", "app-2:200");
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("False"));
     }

@@ -32,7 +32,8 @@ final class SharedInstallation implements AutoCloseable {
     /** The Secret with the users of all namespaces. */
     static final String USERS_SECRET = "holdfast-cluster-nodes";
 
-    private static final Pattern ROLE_MANIFEST_PATTERN = Pattern.compile("(?s)```yaml\n([^`]*name: holdfast-locks[^`]*)```");
+    private static final Pattern ROLE_MANIFEST_PATTERN =
+            Pattern.compile("(?s)```yaml\n([^`]*name: holdfast-locks[^`]*)```");
 
     /** The API server reaches this machine under the name in the certificate. */
     private static final String WEBHOOK_SERVICE = """
@@ -68,7 +69,8 @@ final class SharedInstallation implements AutoCloseable {
         // An operator for all namespaces would also work on what other tests have left.
         this.chart = Chart.render(a.name(), b.name(), tenantWithoutLocks.name());
         this.roleForLocks = Serialization.unmarshal(
-                ROLE_MANIFEST_PATTERN.matcher(Files.readString(Path.of("../helm/holdfast/README.md")))
+                ROLE_MANIFEST_PATTERN
+                        .matcher(Files.readString(Path.of("../helm/holdfast/README.md")))
                         .results()
                         .findFirst()
                         .orElseThrow()
@@ -114,8 +116,8 @@ final class SharedInstallation implements AutoCloseable {
         operatorNamespace.bringUpNodes("cluster", NODES.size());
         operatorNamespace.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
         await().atMost(AWAIT_TIMEOUT)
-                .untilAsserted(() ->
-                        assertThatThrownBy(() -> b.dryRunCreate(b.pod("probe", ""))).hasMessageContaining("names no lock"));
+                .untilAsserted(() -> assertThatThrownBy(() -> b.dryRunCreate(b.pod("probe", "")))
+                        .hasMessageContaining("names no lock"));
     }
 
     void startOperator() throws InterruptedException {

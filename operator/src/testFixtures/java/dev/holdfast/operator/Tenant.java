@@ -74,8 +74,7 @@ final class Tenant implements AutoCloseable {
 
     /** @param kind Role or ClusterRole */
     void grant(String kind, String role) {
-        asAdmin
-                .client()
+        asAdmin.client()
                 .resource(new RoleBindingBuilder()
                         .withNewMetadata()
                         .withName(role)
@@ -120,8 +119,7 @@ final class Tenant implements AutoCloseable {
     /** Creates a pod, and gives it an address like a kubelet. */
     Pod runPod(String pod, String lock, String address) {
         Pod created = client.resource(pod(pod, lock)).create();
-        asAdmin
-                .client()
+        asAdmin.client()
                 .resource(created)
                 .subresource("status")
                 .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"podIP\":\"" + address + "\"}}");

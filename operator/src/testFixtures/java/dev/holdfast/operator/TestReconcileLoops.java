@@ -77,11 +77,13 @@ final class TestReconcileLoops implements AutoCloseable {
                 Metrics.NOOP);
     }
 
-    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
+    static TestReconcileLoops start(
+            ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
         return new TestReconcileLoops(server, namespace, nodesOf(namespace), "", config, interceptor, Metrics.NOOP);
     }
 
-    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, Interceptor interceptor, Metrics metrics) {
+    static TestReconcileLoops start(
+            ApiServer server, TestNamespace namespace, Interceptor interceptor, Metrics metrics) {
         return new TestReconcileLoops(
                 server,
                 namespace,

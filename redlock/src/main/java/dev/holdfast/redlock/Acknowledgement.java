@@ -10,4 +10,5 @@ import org.jspecify.annotations.Nullable;
  * @param validityNanos for how many nanoseconds after {@code sentAt} the vote counts
  * @param voter the server that voted; null unless the nodes are external
  */
-record Acknowledgement(Tick sentAt, long validityNanos, @Nullable Voter voter) {}
+record Acknowledgement(
+        Tick sentAt, long validityNanos, @Nullable Voter voter) {}

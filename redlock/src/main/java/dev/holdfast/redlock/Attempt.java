@@ -62,6 +62,7 @@ final class Attempt {
 
     /** Whether any node reported that the previous holder did not release the lock gracefully. */
     private boolean dirty;
+
     private boolean decided;
     private boolean isRecheckScheduled;
     private @Nullable Lease lease;

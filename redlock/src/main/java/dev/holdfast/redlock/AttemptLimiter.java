@@ -43,8 +43,11 @@ final class AttemptLimiter {
     }
 
     private void startNext() {
-        while (inFlight < MAX_ATTEMPTS_IN_FLIGHT && !(queuedWaiterAttempts.isEmpty() && queuedFirstAttempts.isEmpty())) {
-            if ((queuedWaiterAttempts.isEmpty() ? queuedFirstAttempts : queuedWaiterAttempts).remove().getAsBoolean()) {
+        while (inFlight < MAX_ATTEMPTS_IN_FLIGHT
+                && !(queuedWaiterAttempts.isEmpty() && queuedFirstAttempts.isEmpty())) {
+            if ((queuedWaiterAttempts.isEmpty() ? queuedFirstAttempts : queuedWaiterAttempts)
+                    .remove()
+                    .getAsBoolean()) {
                 inFlight++;
             }
         }

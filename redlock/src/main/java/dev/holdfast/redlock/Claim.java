@@ -47,6 +47,7 @@ final class Claim {
 
     /** The wall time at which {@code keepFor} ends. */
     private long keptUntilWallMillis;
+
     private volatile long minReservationMillis;
 
     /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
@@ -77,7 +78,8 @@ final class Claim {
         inDoubtNodes.set(0, all.length);
     }
 
-    private Claim(Engine engine, ClaimRegistry claimRegistry, Lock lock, int slot, LeaseTiming timing, String attemptId) {
+    private Claim(
+            Engine engine, ClaimRegistry claimRegistry, Lock lock, int slot, LeaseTiming timing, String attemptId) {
         this.engine = engine;
         this.claimRegistry = claimRegistry;
         this.lock = lock;
@@ -90,7 +92,14 @@ final class Claim {
 
     Request newAcquireRequest(Request.Witness witness, String waiter, long proposedToken) {
         return new Request.Acquire(
-                slotName, attemptId, lastSequenceNumber.incrementAndGet(), timing.leaseMillis(), lock.entryTtlMillis(), witness, waiter, proposedToken);
+                slotName,
+                attemptId,
+                lastSequenceNumber.incrementAndGet(),
+                timing.leaseMillis(),
+                lock.entryTtlMillis(),
+                witness,
+                waiter,
+                proposedToken);
     }
 
     Request newRenewRequest(Request.Witness witness, long token, long leaseMillis) {
@@ -101,7 +110,12 @@ final class Claim {
 
     Request newCommitRequest(long token) {
         return new Request.Commit(
-                slotName, attemptId, lastSequenceNumber.incrementAndGet(), timing.leaseMillis(), lock.entryTtlMillis(), token);
+                slotName,
+                attemptId,
+                lastSequenceNumber.incrementAndGet(),
+                timing.leaseMillis(),
+                lock.entryTtlMillis(),
+                token);
     }
 
     /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */
@@ -123,7 +137,11 @@ final class Claim {
      *     replaced
      */
     boolean acknowledge(
-            int node, Tick sent, Tick received, LeaseTiming requestTiming, Consumer<@Nullable Acknowledgement[]> beforePublish) {
+            int node,
+            Tick sent,
+            Tick received,
+            LeaseTiming requestTiming,
+            Consumer<@Nullable Acknowledgement[]> beforePublish) {
         assert engine.inTask();
         Tick validFrom = engine.rules.acknowledgementValidFrom(sent, received);
         Acknowledgement before = acknowledgements[node];
@@ -136,7 +154,8 @@ final class Claim {
         if (voter != null && isReplaced(voter, next, received)) {
             sawReplacedServer = true;
         } else {
-            next[node] = new Acknowledgement(validFrom, engine.rules.acknowledgementValidityNanos(requestTiming), voter);
+            next[node] =
+                    new Acknowledgement(validFrom, engine.rules.acknowledgementValidityNanos(requestTiming), voter);
         }
         sawReplacedServer |= cancels;
         beforePublish.accept(next);
@@ -179,7 +198,9 @@ final class Claim {
      * The external server that gave this acknowledgement; null if there is none, or if the acknowledgement has expired.
      */
     private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
-        return acknowledgement == null || remainingValidityNanos(acknowledgement, now) <= 0 ? null : acknowledgement.voter();
+        return acknowledgement == null || remainingValidityNanos(acknowledgement, now) <= 0
+                ? null
+                : acknowledgement.voter();
     }
 
     /** Returns the last acknowledgement of each node. Callers must not modify the array. */
@@ -247,8 +268,10 @@ final class Claim {
      * @param successor the holder that may take the lock first, if it waits for it; empty for none
      * @param onDecided receives whether a quorum has confirmed the release, as soon as that is certain
      */
-    void release(BitSet nodesToRelease, long token, Departure departure, String successor, Consumer<Boolean> onDecided) {
-        new InitialReleaseRound(nodesToRelease, new ReleaseRequestFactory(token, departure, successor), onDecided).start();
+    void release(
+            BitSet nodesToRelease, long token, Departure departure, String successor, Consumer<Boolean> onDecided) {
+        new InitialReleaseRound(nodesToRelease, new ReleaseRequestFactory(token, departure, successor), onDecided)
+                .start();
     }
 
     /**
@@ -307,9 +330,18 @@ final class Claim {
             String next = nanos < timing.lease() ? successor : "";
             long reserve = next.isEmpty()
                     ? 0
-                    : Math.min(Math.max(claimRegistry.successorReservationMillis, minReservationMillis), timing.leaseMillis());
+                    : Math.min(
+                            Math.max(claimRegistry.successorReservationMillis, minReservationMillis),
+                            timing.leaseMillis());
             return new Request.Release(
-                    slotName, attemptId, lastSequenceNumber.incrementAndGet(), lock.entryTtlMillis(departure), departure, next, reserve, token);
+                    slotName,
+                    attemptId,
+                    lastSequenceNumber.incrementAndGet(),
+                    lock.entryTtlMillis(departure),
+                    departure,
+                    next,
+                    reserve,
+                    token);
         }
     }
 
@@ -326,7 +358,8 @@ final class Claim {
         private final Consumer<Boolean> onDecided;
         private boolean isDecided;
 
-        InitialReleaseRound(BitSet nodesToRelease, ReleaseRequestFactory releaseRequestFactory, Consumer<Boolean> onDecided) {
+        InitialReleaseRound(
+                BitSet nodesToRelease, ReleaseRequestFactory releaseRequestFactory, Consumer<Boolean> onDecided) {
             this.pendingNodes = (BitSet) nodesToRelease.clone();
             this.releaseRequestFactory = releaseRequestFactory;
             this.onDecided = onDecided;
@@ -337,7 +370,9 @@ final class Claim {
                 claimRegistry.markReleased(attemptId, releaseRequestFactory.departure);
                 onDecided.accept(false);
             }
-            pendingNodes.stream().forEach(node -> engine.send(node, releaseRequestFactory.firstRequest(), reply -> onReply(node, reply)));
+            pendingNodes.stream()
+                    .forEach(node ->
+                            engine.send(node, releaseRequestFactory.firstRequest(), reply -> onReply(node, reply)));
         }
 
         private void onReply(int node, Reply reply) {
@@ -349,7 +384,10 @@ final class Claim {
                 default -> throw new IllegalStateException("not an answer to a release: " + reply);
             }
             if (possiblyStoredNodes.get(node)) {
-                claimRegistry.releaseRetries(node).onFirstReply(attemptId, timing, releaseRequestFactory::retryRequest, reply, inDoubtNodes.get(node));
+                claimRegistry
+                        .releaseRetries(node)
+                        .onFirstReply(
+                                attemptId, timing, releaseRequestFactory::retryRequest, reply, inDoubtNodes.get(node));
             }
             boolean isConfirmed = confirmedNodes.cardinality() >= engine.quorum;
             if (!isDecided && (isConfirmed || engine.nodeCount() - failedNodes.cardinality() < engine.quorum)) {

@@ -64,7 +64,8 @@ final class ClaimRegistry {
     ClaimRegistry(Engine engine, String holderName, boolean isAcrossClusters) {
         this.engine = engine;
         this.holderName = holderName;
-        this.successorReservationMillis = isAcrossClusters ? CROSS_CLUSTER_RESERVATION_MILLIS : SUCCESSOR_RESERVATION_MILLIS;
+        this.successorReservationMillis =
+                isAcrossClusters ? CROSS_CLUSTER_RESERVATION_MILLIS : SUCCESSOR_RESERVATION_MILLIS;
         this.releaseRetries = IntStream.range(0, engine.nodeCount())
                 .mapToObj(node -> new ReleaseRetries(engine, node))
                 .toList();
@@ -206,7 +207,8 @@ final class ClaimRegistry {
      */
     boolean releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
         String id = record.attempt();
-        Optional<Request> release = releaseRetries(node).pendingRelease(id).or(() -> newReleaseIfLeftover(lock, slot, id));
+        Optional<Request> release =
+                releaseRetries(node).pendingRelease(id).or(() -> newReleaseIfLeftover(lock, slot, id));
         release.ifPresent(request -> engine.send(node, request, _ -> {}));
         return release.isPresent();
     }

@@ -56,7 +56,9 @@ final class CongestionMonitor {
         } else {
             from.awaitingResponseSince = now;
             // A NoVote reply may be generated locally, so it is no sample of the round trip time.
-            from.minResponseNanos = reply instanceof Reply.NoVote ? from.minResponseNanos : Math.min(from.minResponseNanos, responseNanos);
+            from.minResponseNanos = reply instanceof Reply.NoVote
+                    ? from.minResponseNanos
+                    : Math.min(from.minResponseNanos, responseNanos);
             long delay = Math.min(responseNanos - from.minResponseNanos, MAX_DELAY_NANOS);
             if (delay >= MIN_DELAY_NANOS && delay >= from.decayedPeakDelayNanos(now)) {
                 from.peakDelayNanos = delay;
@@ -76,8 +78,8 @@ final class CongestionMonitor {
      */
     long countRecentlyFailedNodes(Tick now) {
         return Arrays.stream(nodes)
-                .filter(nodeStats ->
-                        nodeStats.isUnresponsive(now) || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECOVERY_PERIOD_NANOS))
+                .filter(nodeStats -> nodeStats.isUnresponsive(now)
+                        || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECOVERY_PERIOD_NANOS))
                 .count();
     }
 
@@ -86,7 +88,8 @@ final class CongestionMonitor {
         long[] delays = new long[nodes.length];
         for (int node = 0; node < delays.length; node++) {
             NodeStats each = nodes[node];
-            long silence = each.requestsInFlight > 0 ? now.leastSince(each.awaitingResponseSince) - each.minResponseNanos : 0;
+            long silence =
+                    each.requestsInFlight > 0 ? now.leastSince(each.awaitingResponseSince) - each.minResponseNanos : 0;
             delays[node] = Math.max(each.decayedPeakDelayNanos(now), Math.min(silence, MAX_DELAY_NANOS));
         }
         Arrays.sort(delays);

@@ -70,8 +70,8 @@ public final class Contender {
         this.slotContenders = new ArrayList<>(holders);
         for (int i = 0; i < holders; i++) {
             int slot = (first + i) % holders;
-            slotContenders.add(
-                    new SlotContender(contenderContext, lock, slot, waitMode, startedAt, new SlotListener(i), listenerEvents, callbacks));
+            slotContenders.add(new SlotContender(
+                    contenderContext, lock, slot, waitMode, startedAt, new SlotListener(i), listenerEvents, callbacks));
         }
     }
 
@@ -82,14 +82,15 @@ public final class Contender {
         this.listener = listener;
         this.startedAt = contenderContext.engine.now();
         this.slotContenders = List.of();
-        this.resumption = new LeaseResumption(contenderContext, lock, slot, listener, contenderContext.engine.environment.callbacks());
+        this.resumption = new LeaseResumption(
+                contenderContext, lock, slot, listener, contenderContext.engine.environment.callbacks());
     }
 
     /** Starts contending. Call it once. */
     public void start() {
         if (resumption != null) {
             resumption.start();
-        // A lower-priority waiter makes no first attempt, so no refusal would start the next slot.
+            // A lower-priority waiter makes no first attempt, so no refusal would start the next slot.
         } else if (yieldsToOthers) {
             slotContenders.forEach(slot -> slot.start(Duration.ZERO));
         } else {
@@ -125,7 +126,8 @@ public final class Contender {
      */
     public void stand(Standing standing, int preference, boolean isRequestingLock) {
         yieldsToOthers = standing.headStartNanos(preference) > 0;
-        slotContenders.forEach(slot -> slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
+        slotContenders.forEach(slot ->
+                slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
     }
 
     /**

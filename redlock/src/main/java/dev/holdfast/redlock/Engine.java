@@ -52,7 +52,12 @@ final class Engine {
     private long greatestSeenToken;
     private final CongestionMonitor congestionMonitor;
 
-    Engine(List<LockNode> nodes, Duration maxLeaseDuration, Environment environment, SafetyRules rules, ReplyObserver replyObserver) {
+    Engine(
+            List<LockNode> nodes,
+            Duration maxLeaseDuration,
+            Environment environment,
+            SafetyRules rules,
+            ReplyObserver replyObserver) {
         this.nodes = List.copyOf(nodes);
         this.maxLeaseDuration = maxLeaseDuration;
         this.environment = environment;
@@ -251,7 +256,9 @@ final class Engine {
                 // Unreachable instead of NoVote, because the server has executed the request and needs a release.
                 deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
-                        && !voter.get().members().equals(all.probeResults().probeResultAt(node).members())) {
+                        && !voter.get()
+                                .members()
+                                .equals(all.probeResults().probeResultAt(node).members())) {
                     onNodeStatusSuspect.accept(node);
                 }
             });

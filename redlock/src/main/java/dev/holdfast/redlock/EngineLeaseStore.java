@@ -45,13 +45,24 @@ final class EngineLeaseStore {
         String addresses =
                 IntStream.range(0, engine.nodeCount()).mapToObj(engine::address).collect(Collectors.joining(" "));
         byte[] digest = SavedLeases.sha256(String.join(
-                "\n", nodeSet, addresses, "" + engine.servers.isPresent(), "" + engine.maxLeaseDuration.toNanos(), holder));
+                "\n",
+                nodeSet,
+                addresses,
+                "" + engine.servers.isPresent(),
+                "" + engine.maxLeaseDuration.toNanos(),
+                holder));
         this.nodeSetFingerprint = Base64.getEncoder().encodeToString(Arrays.copyOf(digest, 18));
-        for (LoadedLease loadedLease : savedLeases.take(lease -> engine.rules.isSavedForSameNodes(lease.nodeSetFingerprint(), nodeSetFingerprint))) {
+        for (LoadedLease loadedLease : savedLeases.take(
+                lease -> engine.rules.isSavedForSameNodes(lease.nodeSetFingerprint(), nodeSetFingerprint))) {
             if (loadedLease.lease().keptUntil().isPresent()) {
                 unfinishedReleases.add(loadedLease);
             } else {
-                resumableLeases.merge(new SlotKey(loadedLease.lease().lockName(), loadedLease.lease().slot()), loadedLease, EngineLeaseStore::keepNewer);
+                resumableLeases.merge(
+                        new SlotKey(
+                                loadedLease.lease().lockName(),
+                                loadedLease.lease().slot()),
+                        loadedLease,
+                        EngineLeaseStore::keepNewer);
             }
         }
     }
@@ -69,7 +80,8 @@ final class EngineLeaseStore {
     synchronized List<SavedLeases.Entry> entries() {
         return resumableLeases.values().stream()
                 .map(LoadedLease::lease)
-                .map(it -> new SavedLeases.Entry(it.lockName(), it.slot(), Duration.ofNanos(it.requestedLeaseNanos()), it.note()))
+                .map(it -> new SavedLeases.Entry(
+                        it.lockName(), it.slot(), Duration.ofNanos(it.requestedLeaseNanos()), it.note()))
                 .toList();
     }
 
@@ -93,7 +105,8 @@ final class EngineLeaseStore {
         resumableLeases.values().forEach(loadedLease -> loadedLease.fileEntry().erase());
         resumableLeases.clear();
         Tick now = engine.now();
-        savedLeases.take(lease -> lease.isExpired(now))
+        savedLeases
+                .take(lease -> lease.isExpired(now))
                 .forEach(loadedLease -> loadedLease.fileEntry().erase());
     }
 

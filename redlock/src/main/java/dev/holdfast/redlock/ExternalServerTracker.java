@@ -37,7 +37,8 @@ final class ExternalServerTracker {
     }
 
     private Sights collectProbeResults() {
-        return new Sights(rules, addresses.stream().map(at -> at.lastProbeResult).toList());
+        return new Sights(
+                rules, addresses.stream().map(at -> at.lastProbeResult).toList());
     }
 
     /** The latest probe result of each node. */
@@ -62,7 +63,8 @@ final class ExternalServerTracker {
         if (usedNewConnection && !sight.run().isEmpty()) {
             addressState.recordReachedServer(sight.run(), sent);
         }
-        boolean leadsToSeveral = addressState.earlierServerReappearedAt != null && sent.leastSince(addressState.earlierServerReappearedAt) < 2 * maxLeaseNanos;
+        boolean leadsToSeveral = addressState.earlierServerReappearedAt != null
+                && sent.leastSince(addressState.earlierServerReappearedAt) < 2 * maxLeaseNanos;
         addressState.lastProbeResult = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
         probeResults = collectProbeResults();
         for (int each = 0; each < addresses.size(); each++) {
@@ -127,6 +129,7 @@ final class ExternalServerTracker {
 
         /** When the last probe was sent that reached a server on a new connection. */
         private @Nullable Tick reachedAt;
+
         private final Map<String, Boolean> earlierRunIds = new LruMap<>(16);
         /**
          * When an earlier server process last responded again. It is then still running, so the address leads to

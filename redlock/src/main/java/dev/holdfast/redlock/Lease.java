@@ -227,7 +227,8 @@ public final class Lease implements AutoCloseable {
     public CompletableFuture<Renewal> renew(Duration leaseDuration) {
         LeaseTiming requestedTiming = engine.validatedTiming(Lock.key(lock(), leaseDuration));
         CompletableFuture<Renewal> result = new CompletableFuture<>();
-        engine.run(() -> renewal.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
+        engine.run(
+                () -> renewal.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
         return result;
     }
 

@@ -67,6 +67,7 @@ final class LeaseFile {
 
     /** The random value with which each valid cell of this file begins. */
     private final long cellMarker;
+
     private final Consumer<String> warningLog;
     private final CRC32C checksum = new CRC32C();
 
@@ -155,11 +156,14 @@ final class LeaseFile {
 
     /** Returns why the file's header is unusable, or an empty string if it is valid. */
     private static String headerProblem(ByteBuffer file, byte[] clockId) {
-        if (file.capacity() < CELL_ALIGNMENT_BYTES || file.getLong(0) != MAGIC || (file.getLong(HEADER_MARKER_OFFSET) & 1) == 0) {
+        if (file.capacity() < CELL_ALIGNMENT_BYTES
+                || file.getLong(0) != MAGIC
+                || (file.getLong(HEADER_MARKER_OFFSET) & 1) == 0) {
             return "their file is damaged";
         }
         if (file.getInt(HEADER_VERSION_OFFSET) != FORMAT_VERSION) {
-            return "their format is " + file.getInt(HEADER_VERSION_OFFSET) + ", and this version reads format " + FORMAT_VERSION;
+            return "their format is " + file.getInt(HEADER_VERSION_OFFSET) + ", and this version reads format "
+                    + FORMAT_VERSION;
         }
         byte[] written = new byte[CLOCK_ID_BYTES];
         file.get(HEADER_CLOCK_ID_OFFSET, written);
@@ -210,7 +214,8 @@ final class LeaseFile {
                 if (closed) {
                     return cellOffset == 0;
                 }
-                int needed = Math.ceilDiv(CELL_PAYLOAD_OFFSET + bytes.length, CELL_ALIGNMENT_BYTES) * CELL_ALIGNMENT_BYTES;
+                int needed =
+                        Math.ceilDiv(CELL_PAYLOAD_OFFSET + bytes.length, CELL_ALIGNMENT_BYTES) * CELL_ALIGNMENT_BYTES;
                 if (!writeToFreeCell(bytes, needed)) {
                     erase(); // The record's current cell may be the only free space.
                     writeToFreeCell(bytes, needed);
@@ -289,7 +294,8 @@ final class LeaseFile {
             if (endOffset + bytes > storage.maxBytes()) {
                 throw new IOException("the file has its largest size");
             }
-            content = storage.growTo(Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOffset + bytes, storage.maxBytes()));
+            content = storage.growTo(
+                    Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOffset + bytes, storage.maxBytes()));
             return true;
         } catch (IOException e) {
             if (!hasReportedFull) {

@@ -120,9 +120,7 @@ final class LeaseRenewer {
         checkGrantedValidity(engine.now());
         reschedule();
         if (isPastMaxHold) {
-            renew(
-                    engine.allNodes(),
-                    _ -> {}); // Renewals stopped at maxHold, so the lease may be about to expire.
+            renew(engine.allNodes(), _ -> {}); // Renewals stopped at maxHold, so the lease may be about to expire.
         }
     }
 
@@ -185,7 +183,8 @@ final class LeaseRenewer {
     private void scheduleTimer(Tick now) {
         long left = state.remainingNanos(now);
         long next = state.timing.rejoinEvery() - now.mostSince(lastPeriodicRenewalAt) % state.timing.rejoinEvery();
-        if (awaitsFirstRenewalAfterResume) { // The restart has used up part of the lease, and new connections may be slow.
+        if (awaitsFirstRenewalAfterResume) { // The restart has used up part of the lease, and new connections may be
+            // slow.
             next = Math.min(next, state.timing.operationTimeout());
         }
         if (!atRisk) {
@@ -242,10 +241,13 @@ final class LeaseRenewer {
             lastPeriodicRenewalAt = round.startedAt;
             registerNextRenewal();
         }
-        long upToDateValidityNanos = engine.rules.acknowledgementValidityNanos(state.timing) - state.timing.renewEvery();
+        long upToDateValidityNanos =
+                engine.rules.acknowledgementValidityNanos(state.timing) - state.timing.renewEvery();
         for (int node = 0; node < engine.nodeCount(); node++) {
             boolean mayRetry = awaitsFirstRenewalAfterResume || renewalsInFlight[node] == 0;
-            nodes.set(node, round != null || (mayRetry && claim.remainingValidityNanosOn(node, now) < upToDateValidityNanos));
+            nodes.set(
+                    node,
+                    round != null || (mayRetry && claim.remainingValidityNanosOn(node, now) < upToDateValidityNanos));
         }
         return nodes;
     }
@@ -306,7 +308,8 @@ final class LeaseRenewer {
             switch (reply) {
                 case Reply.Done() -> acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.NoVote stored
-                when stored.equals(Reply.NoVote.STORED) && engine.rules.mayExtendVote(claim.remainingValidityNanosOn(node, now)) ->
+                when stored.equals(Reply.NoVote.STORED)
+                        && engine.rules.mayExtendVote(claim.remainingValidityNanosOn(node, now)) ->
                     acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.Held held -> {
                     watch.recordObservation(node, held.record(), held.number(), now);

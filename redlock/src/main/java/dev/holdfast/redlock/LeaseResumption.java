@@ -82,7 +82,8 @@ final class LeaseResumption {
             return Optional.empty();
         }
         state.restore(loadedLease, now);
-        Lease resumed = new Lease(engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
+        Lease resumed =
+                new Lease(engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
         resumed.save(saved.note()); // Saves the new sequence number, in case this process dies too.
         if (state.isLeftToNextProcess()) {
             return Optional.empty();
@@ -127,7 +128,11 @@ final class LeaseResumption {
     static void finishRelease(Engine engine, ClaimRegistry claimRegistry, LoadedLease loadedLease) {
         SavedLease saved = loadedLease.lease();
         Lock lock = new Lock(
-                saved.lockName(), Duration.ofNanos(saved.requestedLeaseNanos()), Duration.ZERO, Optional.empty(), saved.permanent());
+                saved.lockName(),
+                Duration.ofNanos(saved.requestedLeaseNanos()),
+                Duration.ZERO,
+                Optional.empty(),
+                saved.permanent());
         Claim claim = new Claim(engine, claimRegistry, lock, saved);
         claimRegistry.adopt(claim.attemptId);
         long left = engine.rules.remainingKeepForNanos(saved.keptUntil().orElseThrow(), engine.now());

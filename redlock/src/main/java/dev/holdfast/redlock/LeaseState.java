@@ -48,6 +48,7 @@ final class LeaseState {
      * The announced expiry: when the lease ends because this process is about to exit; null if no exit is announced.
      */
     private volatile @Nullable Tick announcedExpiry;
+
     private volatile LeaseFile.@Nullable FileEntry fileEntry;
     private String note = "";
     private boolean isResumable = true;
@@ -123,7 +124,9 @@ final class LeaseState {
      * expiry, or null if the next process might read a state without it.
      */
     private synchronized @Nullable Tick saveAnnouncedExpiry(Tick processEnd) {
-        Tick end = engine.rules.earliestAnnouncedExpiry(processEnd, grantedValidity).plus(RELEASE_GRACE_NANOS);
+        Tick end = engine.rules
+                .earliestAnnouncedExpiry(processEnd, grantedValidity)
+                .plus(RELEASE_GRACE_NANOS);
         Tick before = announcedExpiry;
         announcedExpiry = before == null || end.mostSince(before) < 0 ? end : before;
         return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty()) ? announcedExpiry : null;
@@ -227,7 +230,8 @@ final class LeaseState {
 
     /** Saves and then records a node's acknowledgement. See {@link Claim#acknowledge}. */
     synchronized boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming requestTiming) {
-        return claim.acknowledge(node, sent, now, requestTiming, all -> writeToFile(grantedValidity, all, Optional.empty()));
+        return claim.acknowledge(
+                node, sent, now, requestTiming, all -> writeToFile(grantedValidity, all, Optional.empty()));
     }
 
     /**
@@ -260,7 +264,10 @@ final class LeaseState {
         LeaseFile.FileEntry own = markNotResumable();
         if (keepForMillis > 0) {
             long nanos = Math.min(keepForMillis, MAX_DURATION_NANOS / 1_000_000) * 1_000_000;
-            writeToFile(grantedValidity, claim.acknowledgements(), Optional.of(engine.now().plus(nanos)));
+            writeToFile(
+                    grantedValidity,
+                    claim.acknowledgements(),
+                    Optional.of(engine.now().plus(nanos)));
         } else if (own != null && engine.rules.erasesSavedLeaseOnEnd()) {
             own.erase();
         }
@@ -294,7 +301,8 @@ final class LeaseState {
      * Writes this state to the file if the lease is being saved. Returns false if the next process may read an older
      * state.
      */
-    private boolean writeToFile(GrantedValidity given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
+    private boolean writeToFile(
+            GrantedValidity given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
         LeaseFile.FileEntry own = fileEntry;
         if (own == null || (!isResumable && keptUntil.isEmpty())) {
             return !isLeftToNextProcess();

@@ -35,6 +35,7 @@ public record LeaseTiming(
 
     /** A fixed margin that is subtracted from the validity, in addition to the allowance for clock drift. */
     private static final long VALIDITY_MARGIN_NANOS = Duration.ofMillis(10).toNanos();
+
     static final Duration MAX_REQUEST_TIMEOUT = Duration.ofMillis(500);
 
     /**

@@ -59,7 +59,8 @@ final class Membership {
      * @param clusters see {@link Look#clusters}
      * @param probeNow triggers an immediate probe of the node with the given index
      */
-    Membership(Engine engine, ExternalServerTracker externalServerTracker, List<String> clusters, IntConsumer probeNow) {
+    Membership(
+            Engine engine, ExternalServerTracker externalServerTracker, List<String> clusters, IntConsumer probeNow) {
         this.engine = engine;
         this.rules = engine.rules;
         this.externalServerTracker = externalServerTracker;
@@ -100,7 +101,12 @@ final class Membership {
         Tick sent = engine.now();
         long inUseMillis = probeIntervalNanos(NodeStatus.State.VOTING) * 5 / 2 / 1_000_000;
         Look look = new Look(
-                nonce, externalServerTracker.needsNewConnection(node, sent), before.reachedGenerations(), inUseMillis, signature(), clusters);
+                nonce,
+                externalServerTracker.needsNewConnection(node, sent),
+                before.reachedGenerations(),
+                inUseMillis,
+                signature(),
+                clusters);
         engine.probe(node, look, sight -> {
             NodeState nodeState = nodeStates.get(node);
             nodeState.lastProbeSentAt = sent;
@@ -115,7 +121,8 @@ final class Membership {
                             && earlier.disputedVoter(other).isEmpty())
                     .forEach(probeNow);
             Optional<Voter> disputed = updated.disputedVoter(node);
-            nodeState.disputeStartedAt = disputed.isPresent() && earlier.disputedVoter(node).isPresent() ? nodeState.disputeStartedAt : sent;
+            nodeState.disputeStartedAt =
+                    disputed.isPresent() && earlier.disputedVoter(node).isPresent() ? nodeState.disputeStartedAt : sent;
             disputed.ifPresent(server -> resolveDispute(server, updated));
             onStatus.accept(
                     disputed.isPresent()
@@ -171,14 +178,16 @@ final class Membership {
     AdmissionProgress advanceAdmission(int node, Reply.Forgotten loss) {
         Sights sights = externalServerTracker.probeResults();
         updateAgreement(sights);
-        Optional<Candidate> candidate = sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateCandidate(node, loss, sights);
+        Optional<Candidate> candidate =
+                sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateCandidate(node, loss, sights);
         boolean byClock = false;
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
             boolean isRecorded = isRecordedLongEnough(node, candidate.get(), sights);
             byClock = !isRecorded && rules.mayAdmitByClock() && isAgreedLongEnough(sights);
-            if ((isRecorded || byClock) && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
+            if ((isRecorded || byClock)
+                    && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
                 admit(node, loss, sights);
             }
         }
@@ -205,7 +214,8 @@ final class Membership {
         if (!member.generation().equals(loss.nonce()) || !sights.isUniqueInEpoch(node, member)) {
             if (member.turn()
                     > Math.max(
-                            nodeState.epochBeforeProbe, sights.probeResultAt(node).members().memberAt(node).turn())) {
+                            nodeState.epochBeforeProbe,
+                            sights.probeResultAt(node).members().memberAt(node).turn())) {
                 return Optional.empty();
             }
             // With few voters, the latest epoch may be known only to servers that have left. Such a server would
@@ -228,7 +238,8 @@ final class Membership {
         for (int node = 0; node < nodeStates.size(); node++) {
             Sight sight = sights.probeResultAt(node);
             if (!sight.generation().isEmpty() && sight.members().memberAt(place).turn() < member.turn()) {
-                applyChangeAndProbe(node, new Change.Enter(place, sight.members().memberAt(place), member));
+                applyChangeAndProbe(
+                        node, new Change.Enter(place, sight.members().memberAt(place), member));
             }
         }
     }
@@ -245,14 +256,19 @@ final class Membership {
                         .map(Voter::generation)
                         .ifPresent(generation -> recorders.put(
                                 other,
-                                candidate.recordedAtByVoter.computeIfAbsent(other + "/" + generation, _ -> engine.now()))));
+                                candidate.recordedAtByVoter.computeIfAbsent(
+                                        other + "/" + generation, _ -> engine.now()))));
         int needed = rules.votersNeededToReplace(nodeStates.size());
         return recorders.values().stream().anyMatch(begin -> {
             List<Integer> early = recorders.keySet().stream()
                     .filter(other -> begin.leastSince(recorders.getOrDefault(other, begin)) >= 0)
                     .toList();
             return early.size() >= needed
-                    && countProbesAfterQuarantine(rules.replacementQuarantineStart(candidate.dataLossSeenAt, begin), maxLeaseNanos, early) >= needed;
+                    && countProbesAfterQuarantine(
+                                    rules.replacementQuarantineStart(candidate.dataLossSeenAt, begin),
+                                    maxLeaseNanos,
+                                    early)
+                            >= needed;
         });
     }
 
@@ -261,26 +277,32 @@ final class Membership {
      * does not restart that wait, because epochs never decrease.
      */
     private void updateAgreement(Sights sights) {
-        boolean isAnyRefused = allNodes().anyMatch(node -> sights.probeResultAt(node).status() instanceof Reply.NoVote);
+        boolean isAnyRefused =
+                allNodes().anyMatch(node -> sights.probeResultAt(node).status() instanceof Reply.NoVote);
         if (isAgreed(sights)) {
-            if (agreement == null || !agreement.members.equals(sights.latestMembers()) || !agreement.hasSignature(signature())) {
+            if (agreement == null
+                    || !agreement.members.equals(sights.latestMembers())
+                    || !agreement.hasSignature(signature())) {
                 agreement = new Agreement(sights.latestMembers(), signature(), engine.now());
             }
-        } else if (isAnyRefused || (agreement != null && !signature().isEmpty() && !agreement.hasSignature(signature()))) {
+        } else if (isAnyRefused
+                || (agreement != null && !signature().isEmpty() && !agreement.hasSignature(signature()))) {
             agreement = null;
         }
     }
 
     private boolean isAgreed(Sights sights) {
-        int signed = (int)
-                clusters.stream().filter(cluster -> hasClusterConfirmed(cluster, sights)).count();
+        int signed = (int) clusters.stream()
+                .filter(cluster -> hasClusterConfirmed(cluster, sights))
+                .count();
         return sights.areUnanimous() && rules.haveAllClustersConfirmed(signed, clusters.size());
     }
 
     private boolean hasClusterConfirmed(String cluster, Sights sights) {
         String signature = signature();
-        return allNodes().allMatch(node -> nodeStates.get(node).lastProbeSignature.equals(signature)
-                && sights.probeResultAt(node).signed().contains(cluster));
+        return allNodes()
+                .allMatch(node -> nodeStates.get(node).lastProbeSignature.equals(signature)
+                        && sights.probeResultAt(node).signed().contains(cluster));
     }
 
     private boolean isAgreedLongEnough(Sights sights) {
@@ -312,10 +334,15 @@ final class Membership {
     }
 
     private void admit(int node, Reply.Forgotten loss, Sights sights) {
-        long read = allNodes().mapToLong(each -> sights.probeResultAt(each).greatestToken()).max().orElse(0);
+        long read = allNodes()
+                .mapToLong(each -> sights.probeResultAt(each).greatestToken())
+                .max()
+                .orElse(0);
         long floor = rules.tokenFloor(read, loss.max(), engine.environment.wallMicros());
-        var admit = new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
-        applyChangeAndProbe(node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersToInherit()));
+        var admit =
+                new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
+        applyChangeAndProbe(
+                node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersToInherit()));
     }
 
     /** The state of one node index: its last probe, and the new server that waits for admission there. */

@@ -54,7 +54,8 @@ import org.jspecify.annotations.Nullable;
 final class Quarantine {
 
     /** The interval between status requests to a node that does not vote. */
-    private static final long NON_VOTING_POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long NON_VOTING_POLL_INTERVAL_NANOS =
+            Duration.ofSeconds(1).toNanos();
 
     /**
      * The interval between status requests to a voting node. It can be longer, because any reply without a vote
@@ -94,7 +95,8 @@ final class Quarantine {
      */
     Quarantine(Engine engine, List<String> clusters, IntConsumer onVoting) {
         this.engine = engine;
-        this.membership = engine.servers.map(externalServerTracker -> new Membership(engine, externalServerTracker, clusters, this::requestStatusNow));
+        this.membership = engine.servers.map(externalServerTracker ->
+                new Membership(engine, externalServerTracker, clusters, this::requestStatusNow));
         this.onVoting = onVoting;
         this.observerEvents = new Serial(engine.environment, Long.MAX_VALUE);
         this.rules = engine.rules;
@@ -186,7 +188,8 @@ final class Quarantine {
         Consumer<Reply> onReply = reply -> {
             onStatus(node, reply);
             node.isStatusRequestInFlight = false;
-            long left = (long) (pollIntervalNanos(node.state) * jitterFactor) - engine.now().mostSince(startedAt);
+            long left = (long) (pollIntervalNanos(node.state) * jitterFactor)
+                    - engine.now().mostSince(startedAt);
             node.pollTimer = engine.schedule(Math.max(left, 0), () -> requestStatus(node));
         };
         membership.ifPresentOrElse(
@@ -245,7 +248,8 @@ final class Quarantine {
         }
         Recovery watch = node.recovery;
         if (watch == null || !rules.isSameDataLoss(watch.dataLoss.run(), watch.dataLoss.nonce(), dataLoss)) {
-            watch = new Recovery(dataLoss, new QuarantineTimer(engine, earlyAdmission, () -> requestStatusNow(node.index)));
+            watch = new Recovery(
+                    dataLoss, new QuarantineTimer(engine, earlyAdmission, () -> requestStatusNow(node.index)));
             node.recovery = watch;
         }
         watch.timer.readLeaseBound();
@@ -311,8 +315,10 @@ final class Quarantine {
     }
 
     private void admit(TrackedNode node, Recovery watch, long leadMicros) {
-        long read =
-                watch.greatestTokenByNode.values().stream().mapToLong(Long::longValue).max().orElse(0);
+        long read = watch.greatestTokenByNode.values().stream()
+                .mapToLong(Long::longValue)
+                .max()
+                .orElse(0);
         Reply.Forgotten dataLoss = watch.dataLoss;
         long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + leadMicros);
         long longest = engine.maxLeaseDuration.toMillis();

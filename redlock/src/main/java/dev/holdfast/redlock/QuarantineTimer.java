@@ -60,7 +60,8 @@ final class QuarantineTimer {
             queryOperator(earlyAdmission::readBound, read -> {
                 hasReadLeaseBound = true;
                 if (read.duration().compareTo(engine.maxLeaseDuration) < 0) {
-                    wallClockAdmission = read.alsoByClock() ? WallClockPermission.UNDECIDED : WallClockPermission.REFUSED;
+                    wallClockAdmission =
+                            read.alsoByClock() ? WallClockPermission.UNDECIDED : WallClockPermission.REFUSED;
                     setLeaseBound(read.duration().toNanos());
                 }
             });
@@ -119,7 +120,8 @@ final class QuarantineTimer {
 
     /** Estimates the wall time at which {@link #mayAdmitByClock} becomes true. For display only. */
     Instant expectedEnd(int periods) {
-        return startedAtWallTime.plusNanos(addDriftMargin(periods * (wallClockAdmission == WallClockPermission.REFUSED ? maxLeaseNanos : leaseBoundNanos)));
+        return startedAtWallTime.plusNanos(addDriftMargin(
+                periods * (wallClockAdmission == WallClockPermission.REFUSED ? maxLeaseNanos : leaseBoundNanos)));
     }
 
     private <T> void queryOperator(Supplier<CompletionStage<T>> request, Consumer<T> onResponse) {

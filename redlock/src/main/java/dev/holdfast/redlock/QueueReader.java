@@ -41,7 +41,8 @@ final class QueueReader {
 
     /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
     CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing than) {
-        return hasWaitersAhead(slotName, claimRegistry.rankQueryId(than.boundaryPosition(engine.environment.wallMicros())), 1);
+        return hasWaitersAhead(
+                slotName, claimRegistry.rankQueryId(than.boundaryPosition(engine.environment.wallMicros())), 1);
     }
 
     /**
@@ -50,12 +51,15 @@ final class QueueReader {
      */
     CompletableFuture<Optional<String>> findRequestingWaiter(String slotName) {
         return hasHigherPriorityWaiter(slotName, Standing.IDLE)
-                .thenCompose(isWaiting -> isWaiting ? findRequestingWaiterUnlessQueueTooLong(slotName) : completedFuture(Optional.empty()));
+                .thenCompose(isWaiting -> isWaiting
+                        ? findRequestingWaiterUnlessQueueTooLong(slotName)
+                        : completedFuture(Optional.empty()));
     }
 
     private CompletableFuture<Optional<String>> findRequestingWaiterUnlessQueueTooLong(String slotName) {
         return hasWaitersAhead(slotName, claimRegistry.newLastWaiterId(), MAX_LISTED_WAITERS)
-                .thenCompose(isTooLong -> isTooLong ? completedFuture(Optional.of("")) : listFirstRequestingWaiter(slotName));
+                .thenCompose(isTooLong ->
+                        isTooLong ? completedFuture(Optional.of("")) : listFirstRequestingWaiter(slotName));
     }
 
     private CompletableFuture<Boolean> hasWaitersAhead(String slotName, String id, int minCount) {
@@ -73,8 +77,10 @@ final class QueueReader {
      */
     private CompletableFuture<Optional<String>> listFirstRequestingWaiter(String slotName) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
-        lastListing.getAndSet(result)
-                .thenCompose(_ -> firstNameReportedByQuorum(new Request.Enlist(slotName, "", 0), QueueReader::requestingWaiterNames))
+        lastListing
+                .getAndSet(result)
+                .thenCompose(_ -> firstNameReportedByQuorum(
+                        new Request.Enlist(slotName, "", 0), QueueReader::requestingWaiterNames))
                 .thenAccept(result::complete);
         return result;
     }
@@ -89,7 +95,8 @@ final class QueueReader {
     }
 
     /** Sends the request to all nodes, and returns the first name that appears in the responses of a quorum. */
-    private CompletableFuture<Optional<String>> firstNameReportedByQuorum(Request request, Function<Reply, Stream<String>> names) {
+    private CompletableFuture<Optional<String>> firstNameReportedByQuorum(
+            Request request, Function<Reply, Stream<String>> names) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
         engine.run(() -> congestionThrottle.submit(() -> {
             int[] awaited = {engine.nodeCount()};

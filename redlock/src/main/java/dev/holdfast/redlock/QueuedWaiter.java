@@ -80,6 +80,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /** A single instance, so that {@link CongestionThrottle} queues it only once. */
     private final Runnable syncWithNodes = this::syncWithNodes;
+
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
 
@@ -88,6 +89,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /** The attempt id in the last record that each node showed, by node index. */
     private final String[] lastAttemptIds;
+
     private final RequestBatcher.Participant batchParticipant;
     private Environment.@Nullable Timer nextPoll;
     private volatile @Nullable LocalWaitQueue localQueue;
@@ -100,6 +102,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /** The head start that this waiter gives to those with a higher priority or a better preference. */
     private long headStartNanos;
+
     private int preference;
     private final BitSet nodesWithFailedPoll = new BitSet(0);
     private @Nullable Tick lastOutageAt;
@@ -285,7 +288,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      */
     private void scheduleFastPoll(long handover) {
         int before = rank();
-        long interval = Math.min(before * Math.clamp(handover / 2, DELAY_PER_RANK_NANOS / 2, DELAY_PER_RANK_NANOS), MAX_RANK_DELAY_NANOS);
+        long interval = Math.min(
+                before * Math.clamp(handover / 2, DELAY_PER_RANK_NANOS / 2, DELAY_PER_RANK_NANOS),
+                MAX_RANK_DELAY_NANOS);
         nextFastPoll = engine.schedule(interval, () -> {
             BitSet replied = new BitSet();
             IntConsumer decide = node -> {
@@ -363,8 +368,11 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         double jitter = 0.75 + round.sharedRandom() / 2;
         // Waiters far back poll less often: each poll makes the node count all waiters, and only the first ones must
         // detect a crashed holder quickly. Overloaded nodes get fewer polls too.
-        int steps =
-                (int) Math.min(Math.max(rank() / WAITERS_PER_EXTRA_POLL_INTERVAL, engine.congestionDelayNanos() / CongestionMonitor.MIN_DELAY_NANOS), MAX_EXTRA_POLL_INTERVALS);
+        int steps = (int) Math.min(
+                Math.max(
+                        rank() / WAITERS_PER_EXTRA_POLL_INTERVAL,
+                        engine.congestionDelayNanos() / CongestionMonitor.MIN_DELAY_NANOS),
+                MAX_EXTRA_POLL_INTERVALS);
         pollIntervalNanos = timing.pollEvery() * (1 + steps);
         long next = (long) (pollIntervalNanos * jitter);
         if (isNotifiedOfRenewals(round.startedAt)) {

@@ -63,7 +63,8 @@ final class RecordWatch {
 
     /** Whether any node showed a record that is not free. */
     boolean isTakenOnAnyNode() {
-        return Arrays.stream(observations).anyMatch(at -> at != null && !at.record().isFree());
+        return Arrays.stream(observations)
+                .anyMatch(at -> at != null && !at.record().isFree());
     }
 
     /**
@@ -75,7 +76,9 @@ final class RecordWatch {
         return at == null || at.record().isFree()
                 ? Request.Witness.NOTHING
                 : new Request.Witness(
-                        at.record().attempt(), at.record().operation(), rules.contenderElapsedNanos(at.unchangedSince(), now) / 1_000_000);
+                        at.record().attempt(),
+                        at.record().operation(),
+                        rules.contenderElapsedNanos(at.unchangedSince(), now) / 1_000_000);
     }
 
     /**
@@ -92,7 +95,10 @@ final class RecordWatch {
                     ? Long.MAX_VALUE
                     : at.record().isFree() || at.record().isReservedFor(waiterId)
                             ? 0
-                            : Math.max(0, at.record().leaseMillis() * 1_000_000 - rules.contenderElapsedNanos(at.unchangedSince(), now));
+                            : Math.max(
+                                    0,
+                                    at.record().leaseMillis() * 1_000_000
+                                            - rules.contenderElapsedNanos(at.unchangedSince(), now));
         }
         Arrays.sort(left);
         return left[quorum - 1];
@@ -100,7 +106,8 @@ final class RecordWatch {
 
     /** Whether any node has reserved the lock for this waiter. */
     boolean isReservedFor(String waiterId) {
-        return Arrays.stream(observations).anyMatch(at -> at != null && at.record().isReservedFor(waiterId));
+        return Arrays.stream(observations)
+                .anyMatch(at -> at != null && at.record().isReservedFor(waiterId));
     }
 
     /** Whether any node showed a renewal of the record since {@code from}. */
@@ -112,7 +119,9 @@ final class RecordWatch {
     Optional<String> holderAttemptId(Tick from) {
         for (int node = 0; node < observations.length; node++) {
             Observation at = observationSince(node, from);
-            if (at != null && at.record().isHeld() && countNodesShowing(at.record().attempt(), from, 0) >= quorum) {
+            if (at != null
+                    && at.record().isHeld()
+                    && countNodesShowing(at.record().attempt(), from, 0) >= quorum) {
                 return Optional.of(at.record().attempt());
             }
         }
@@ -124,7 +133,9 @@ final class RecordWatch {
         return holderAttemptId(from).map(attempt -> {
             long token = 0;
             for (int node = 0; node < observations.length && token == 0; node++) {
-                token = tokensByNode[node] > 0 && countNodesShowing(attempt, from, tokensByNode[node]) >= quorum ? tokensByNode[node] : 0;
+                token = tokensByNode[node] > 0 && countNodesShowing(attempt, from, tokensByNode[node]) >= quorum
+                        ? tokensByNode[node]
+                        : 0;
             }
             return new Holder(attempt.substring(attempt.indexOf('@') + 1), token);
         });
@@ -139,7 +150,8 @@ final class RecordWatch {
         for (int node = 0; node < observations.length && holding.isPresent(); node++) {
             Observation at = observationSince(node, from);
             if (at != null && at.record().attempt().equals(holding.get())) {
-                long age = wallMicros - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observations.length);
+                long age = wallMicros
+                        - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observations.length);
                 long lease = at.record().leaseMillis() * 1000;
                 if (age > -lease / 2 && age < lease) {
                     return true;

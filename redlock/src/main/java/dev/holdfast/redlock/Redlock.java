@@ -126,9 +126,10 @@ public final class Redlock implements AutoCloseable {
     /** Starts polling the nodes' status, and readmitting nodes after a data loss. Call it once. */
     public Redlock start() {
         quarantine.start();
-        claimRegistry.leaseStore()
-                .ifPresent(leases -> engine.run(
-                        () -> leases.takeUnfinishedReleases().forEach(left -> LeaseResumption.finishRelease(engine, claimRegistry, left))));
+        claimRegistry
+                .leaseStore()
+                .ifPresent(leases -> engine.run(() -> leases.takeUnfinishedReleases()
+                        .forEach(left -> LeaseResumption.finishRelease(engine, claimRegistry, left))));
         return this;
     }
 
@@ -201,7 +202,8 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Void> renewAll() {
-        return claimRegistry.leaseStore()
+        return claimRegistry
+                .leaseStore()
                 .map(EngineLeaseStore::renewAll)
                 .orElseGet(() -> CompletableFuture.completedFuture(null));
     }

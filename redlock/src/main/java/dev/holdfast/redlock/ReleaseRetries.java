@@ -34,7 +34,8 @@ final class ReleaseRetries {
      * stalled node or a proxy may deliver the requests of a closed connection after those of the next one. A late
      * acquisition or renewal would then recreate the record.
      */
-    private static final List<Duration> REPEAT_DELAYS_AFTER_CONFIRMATION = List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
+    private static final List<Duration> REPEAT_DELAYS_AFTER_CONFIRMATION =
+            List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
 
     private final Engine engine;
     private final int node;
@@ -58,7 +59,8 @@ final class ReleaseRetries {
      *
      * @param isInDoubt whether another request of the attempt was sent and got no response
      */
-    void onFirstReply(String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean isInDoubt) {
+    void onFirstReply(
+            String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean isInDoubt) {
         if (hasFailed(firstReply) || isInDoubt) {
             Retry retry = new Retry(
                     attemptId,
@@ -92,7 +94,9 @@ final class ReleaseRetries {
             startBackoff(retry.backoffNanos);
             enqueue(retry);
         } else if (retry.confirmationCount < REPEAT_DELAYS_AFTER_CONFIRMATION.size()) {
-            long delay = REPEAT_DELAYS_AFTER_CONFIRMATION.get(retry.confirmationCount++).toNanos();
+            long delay = REPEAT_DELAYS_AFTER_CONFIRMATION
+                    .get(retry.confirmationCount++)
+                    .toNanos();
             retry.timer = engine.schedule(delay, () -> enqueue(retry));
         } else {
             drop(retry);
@@ -115,10 +119,11 @@ final class ReleaseRetries {
     private void startBackoff(long maxBackoffNanos) {
         if (!isBackingOff) {
             isBackingOff = true;
-            engine.schedule((long) (maxBackoffNanos * (0.5 + engine.environment.random().nextDouble() / 2)), () -> {
-                isBackingOff = false;
-                sendDue();
-            });
+            engine.schedule(
+                    (long) (maxBackoffNanos * (0.5 + engine.environment.random().nextDouble() / 2)), () -> {
+                        isBackingOff = false;
+                        sendDue();
+                    });
         }
     }
 

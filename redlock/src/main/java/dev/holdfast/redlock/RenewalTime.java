@@ -27,7 +27,8 @@ final class RenewalTime {
     /** Returns the sequence number for a renewal that follows the request with the sequence number {@code last}. */
     static long nextSequenceNumber(long last, long token, long wallMicros) {
         long units = Math.clamp((wallMicros - token) / TIME_UNIT_MICROS, 0, MAX_TIME_UNITS);
-        return Math.max(last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + FIRST_TIME_ENCODING_SEQUENCE + units);
+        return Math.max(
+                last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + FIRST_TIME_ENCODING_SEQUENCE + units);
     }
 
     /** Returns the wall time in microseconds at which the holder of this token wrote the record. */

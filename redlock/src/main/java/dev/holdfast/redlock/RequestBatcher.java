@@ -92,7 +92,8 @@ final class RequestBatcher {
 
         private Batch(Tick startedAt, List<Participant> participants) {
             this.startedAt = startedAt;
-            participants.forEach(participant -> participantCountByPeriod.merge(participant.periodNanos, 1, Integer::sum));
+            participants.forEach(
+                    participant -> participantCountByPeriod.merge(participant.periodNanos, 1, Integer::sum));
         }
 
         /**
@@ -148,7 +149,11 @@ final class RequestBatcher {
         void scheduleRenewal(Tick last, long intervalNanos, long ahead) {
             periodNanos = intervalNanos;
             long maxEarlyNanos = intervalNanos / MAX_EARLINESS_DIVISOR;
-            schedule(wasAlone ? ANY_PERIOD : intervalNanos, last, intervalNanos, Math.clamp(maxEarlyNanos - ahead, 0, maxEarlyNanos));
+            schedule(
+                    wasAlone ? ANY_PERIOD : intervalNanos,
+                    last,
+                    intervalNanos,
+                    Math.clamp(maxEarlyNanos - ahead, 0, maxEarlyNanos));
         }
 
         private void schedule(long key, Tick last, long after, long early) {
@@ -192,7 +197,8 @@ final class RequestBatcher {
             Batch round = new Batch(now, participants);
             runInBatch(round);
             for (Participant other : participants.subList(1, participants.size())) {
-                if (other.periodGroup != null) { // A lease lost earlier in this batch may have cancelled this participant.
+                if (other.periodGroup
+                        != null) { // A lease lost earlier in this batch may have cancelled this participant.
                     other.cancel();
                     onBatchJoined.accept(other.periodNanos);
                     other.runInBatch(round);
@@ -226,10 +232,12 @@ final class RequestBatcher {
 
     /** The scheduled participants that batches with one period may include, split by whether they may already run. */
     private static final class PeriodGroup {
-        private static final Comparator<Participant> BY_ELIGIBLE_TIME =
-                Comparator.<Participant>comparingLong(participant -> participant.eligibleAtNanos).thenComparingLong(participant -> participant.scheduleOrder);
-        private static final Comparator<Participant> BY_DUE_TIME =
-                Comparator.<Participant>comparingLong(participant -> participant.dueAtNanos).thenComparingLong(participant -> participant.scheduleOrder);
+        private static final Comparator<Participant> BY_ELIGIBLE_TIME = Comparator.<Participant>comparingLong(
+                        participant -> participant.eligibleAtNanos)
+                .thenComparingLong(participant -> participant.scheduleOrder);
+        private static final Comparator<Participant> BY_DUE_TIME = Comparator.<Participant>comparingLong(
+                        participant -> participant.dueAtNanos)
+                .thenComparingLong(participant -> participant.scheduleOrder);
 
         private final long key;
         private final NavigableSet<Participant> notYetEligible = new TreeSet<>(BY_ELIGIBLE_TIME);

@@ -164,7 +164,8 @@ class SafetyRules {
         return !node.generation().isEmpty()
                 && node.durable()
                 && (remembered == null
-                        || (remembered.generation().equals(node.generation()) && node.max() >= remembered.greatestToken()));
+                        || (remembered.generation().equals(node.generation())
+                                && node.max() >= remembered.greatestToken()));
     }
 
     /**

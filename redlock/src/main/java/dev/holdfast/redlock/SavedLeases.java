@@ -183,8 +183,8 @@ public final class SavedLeases implements AutoCloseable {
      * Copies the earlier process's records into a new file, which atomically replaces the old one before any lease is
      * resumed.
      */
-    private static SavedLeases migrateToNewFile(Path directory, byte[] clocks, Closeable lock, Consumer<String> problems)
-            throws IOException {
+    private static SavedLeases migrateToNewFile(
+            Path directory, byte[] clocks, Closeable lock, Consumer<String> problems) throws IOException {
         Path path = directory.resolve("leases");
         List<byte[]> earlier = read(path, clocks, problems);
         MappedFile next = new MappedFile(directory.resolve("leases.new"));

@@ -30,8 +30,9 @@ public final class Sights {
 
     private static final String UNCONFIRMED_REASON = "another Redis node does not record this server as a member yet";
 
-    static final String IN_USE_REASON = "another server has this place and was in use a moment ago; if this lasts, stop that"
-            + " server, and check that the address leads to the same server everywhere";
+    static final String IN_USE_REASON =
+            "another server has this place and was in use a moment ago; if this lasts, stop that"
+                    + " server, and check that the address leads to the same server everywhere";
 
     private final SafetyRules rules;
     private final List<Sight> probeResults;
@@ -52,8 +53,8 @@ public final class Sights {
         this.probeResults = List.copyOf(sights);
         List<String> generations = resultsWithResponse().map(Sight::generation).toList();
         this.signature = generations.size() < sights.size() ? "" : String.join(",", generations);
-        this.countedVoters = nodeIndexes().mapToObj(
-                        place -> voter(place).filter(voter -> !isReplaced(voter) && !isUnconfirmed(voter)))
+        this.countedVoters = nodeIndexes()
+                .mapToObj(place -> voter(place).filter(voter -> !isReplaced(voter) && !isUnconfirmed(voter)))
                 .toList();
     }
 
@@ -120,11 +121,12 @@ public final class Sights {
      */
     private boolean isUnconfirmed(Voter server) {
         int place = server.place();
-        boolean mustBootstrap =
-                !signature.isEmpty() && otherVoters(server).count() + 1 < rules.votersNeededToReplace(probeResults.size());
+        boolean mustBootstrap = !signature.isEmpty()
+                && otherVoters(server).count() + 1 < rules.votersNeededToReplace(probeResults.size());
         return (mustBootstrap
                         && !resultsWithResponse()
-                                .allMatch(sight -> sight.members().memberAt(place).equals(server.member())))
+                                .allMatch(
+                                        sight -> sight.members().memberAt(place).equals(server.member())))
                 || otherVoters(server)
                         .anyMatch(other -> rules.isUnconfirmed(
                                         server.member(), other.members().memberAt(place), other.member())
@@ -159,7 +161,8 @@ public final class Sights {
 
     /** Whether enough servers vote to admit a new one without bootstrapping the set again. */
     boolean haveEnoughVoters() {
-        long voters = nodeIndexes().filter(place -> countedVoter(place).isPresent()).count();
+        long voters =
+                nodeIndexes().filter(place -> countedVoter(place).isPresent()).count();
         return voters >= rules.votersNeededToReplace(probeResults.size());
     }
 
@@ -173,7 +176,9 @@ public final class Sights {
 
     /** For each node index, the newest member that any server records. */
     Members latestMembers() {
-        return resultsWithResponse().map(Sight::members).reduce(Members.unrecorded(probeResults.size()), Members::merge);
+        return resultsWithResponse()
+                .map(Sight::members)
+                .reduce(Members.unrecorded(probeResults.size()), Members::merge);
     }
 
     /** Whether no server records a different member with the same epoch for this node index. */
@@ -196,11 +201,13 @@ public final class Sights {
 
     /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */
     List<String> reachedGenerations() {
-        return nodeIndexes().mapToObj(place -> probeResultAt(place).status() instanceof Reply.Forgotten loss && !isInUseByAnotherServer(place)
-                        ? loss.nonce()
-                        : countedVoter(place)
-                                .map(voter -> voter.member().generation())
-                                .orElse(Look.NOBODY))
+        return nodeIndexes()
+                .mapToObj(place ->
+                        probeResultAt(place).status() instanceof Reply.Forgotten loss && !isInUseByAnotherServer(place)
+                                ? loss.nonce()
+                                : countedVoter(place)
+                                        .map(voter -> voter.member().generation())
+                                        .orElse(Look.NOBODY))
                 .toList();
     }
 

@@ -70,11 +70,13 @@ final class SlotContender {
 
     /** Delivers events to the listener in order. */
     private final Serial listenerEvents;
+
     private final Executor callbacks;
     private final Tick startedAt;
 
     /** Runs when the engine closes. It is a field so that the same instance can be unregistered. */
     private final Runnable onEngineClosed = this::onEngineClosed;
+
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only engine tasks write the fields below.
@@ -82,6 +84,7 @@ final class SlotContender {
 
     /** Whether the contender waits without a timeout. Its attempts are then throttled during congestion. */
     private final boolean isStandby;
+
     private final long arrivalWallMicros;
     private final QueuedWaiter queuedWaiter;
     private RecordWatch watch;
@@ -89,20 +92,24 @@ final class SlotContender {
 
     /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
     private long timeoutNanos;
+
     private @Nullable Lease lease;
     private Acquisition lastRefusal = new Acquisition.Cancelled();
 
     /** The timer of the next evaluation or retry. */
     private Environment.@Nullable Timer nextActionTimer;
+
     private Environment.@Nullable Timer timeoutTimer;
 
     /** Since when the waiting contender could acquire a quorum of nodes; null while it cannot. */
     private volatile @Nullable Tick acquirableSince;
+
     private Tick backoffStartedAt;
     private long backoffNanos;
 
     /** Whether the current backoff is the initial one that the caller passed to {@link #start}. */
     private boolean isInInitialBackoff;
+
     private int consecutiveSplitVotes;
     private int uncertainRefusalRetries;
 
@@ -165,7 +172,8 @@ final class SlotContender {
         this.watch = new RecordWatch(engine.rules, engine.nodeCount());
         this.startedAt = startedAt;
         this.backoffStartedAt = startedAt;
-        this.queuedWaiter = new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, waitMode, this::onObserved);
+        this.queuedWaiter =
+                new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, waitMode, this::onObserved);
     }
 
     /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
@@ -180,7 +188,11 @@ final class SlotContender {
             if (timeoutNanos > 0 && policy.usesPriority()) {
                 long place = standing.queuePosition(arrivalWallMicros, preference);
                 queuedWaiter.changePosition(
-                        isRequestingLock ? claimRegistry.newRequestingWaiterId(place) : claimRegistry.newWaiterId(place), standing, preference);
+                        isRequestingLock
+                                ? claimRegistry.newRequestingWaiterId(place)
+                                : claimRegistry.newWaiterId(place),
+                        standing,
+                        preference);
             }
         });
     }
@@ -414,12 +426,14 @@ final class SlotContender {
         }
         Tick since = acquirableSince == null ? now : acquirableSince;
         acquirableSince = since;
-        long queueDelayNanos = (watch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos()) - now.leastSince(since);
+        long queueDelayNanos = (watch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
+                - now.leastSince(since);
         long remainingBackoffNanos = backoffNanos - now.leastSince(backoffStartedAt);
         if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawHolder && freeSince == null) {
             freeSince = now;
         }
-        long delay = Math.max(Math.max(queueDelayNanos, remainingBackoffNanos), queuedWaiter.nanosUntilPreferredWaitersRejoin(now));
+        long delay = Math.max(
+                Math.max(queueDelayNanos, remainingBackoffNanos), queuedWaiter.nanosUntilPreferredWaitersRejoin(now));
         if (delay > 0) {
             nextActionTimer = engine.schedule(delay, this::evaluateNextAttempt);
         } else {
@@ -474,11 +488,14 @@ final class SlotContender {
      * refusal, so if all of them were refused because of failed attempts, nobody would do the work.
      */
     private void retryOrGiveUp(Acquisition refusal) {
-        if (uncertainRefusalRetries < MAX_UNCERTAIN_REFUSAL_RETRIES && policy.retriesUncertainRefusals() && isUncertainRefusal(refusal)) {
+        if (uncertainRefusalRetries < MAX_UNCERTAIN_REFUSAL_RETRIES
+                && policy.retriesUncertainRefusals()
+                && isUncertainRefusal(refusal)) {
             state = State.ATTEMPTING;
             cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
-            nextActionTimer = engine.schedule((long) (jitter * (INITIAL_RETRY_DELAY_NANOS << uncertainRefusalRetries++)), this::submitAttempt);
+            nextActionTimer = engine.schedule(
+                    (long) (jitter * (INITIAL_RETRY_DELAY_NANOS << uncertainRefusalRetries++)), this::submitAttempt);
         } else {
             finish(refusal);
         }
@@ -513,7 +530,8 @@ final class SlotContender {
         Lease delayed = state == State.IN_LOCK_DELAY && !isAcquired ? lease : null;
         state = isAcquired ? State.ACQUIRED : State.FINISHED;
         cancelNextAction();
-        if (timeoutTimer != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
+        if (timeoutTimer
+                != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
             timeoutTimer.cancel();
             timeoutTimer = null;
         }

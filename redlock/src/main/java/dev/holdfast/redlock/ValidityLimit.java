@@ -21,6 +21,8 @@ final class ValidityLimit {
     /** Shortens a validity of this many nanoseconds from now, so that it does not extend beyond the deadline. */
     long capNanos(Tick now, long nanos) {
         Deadline known = deadline.get();
-        return known == null ? nanos : Math.clamp(known.remainingNanos - now.mostSince(known.setAt), 0, Math.max(nanos, 0));
+        return known == null
+                ? nanos
+                : Math.clamp(known.remainingNanos - now.mostSince(known.setAt), 0, Math.max(nanos, 0));
     }
 }

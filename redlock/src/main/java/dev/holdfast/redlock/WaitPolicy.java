@@ -227,7 +227,8 @@ sealed interface WaitPolicy {
          * because a local clock that is behind would later make a crashed holder's lease look unexpired.
          */
         private boolean isHolderUnexpiredAtFirstSight(RecordWatch watch) {
-            return firstHolderAttemptId.isEmpty() && watch.isLeaseUnexpiredByWallClock(startedAt, environment.wallMicros());
+            return firstHolderAttemptId.isEmpty()
+                    && watch.isLeaseUnexpiredByWallClock(startedAt, environment.wallMicros());
         }
     }
 }

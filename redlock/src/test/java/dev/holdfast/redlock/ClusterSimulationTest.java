@@ -21,7 +21,8 @@ class ClusterSimulationTest {
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-        assertThat(Count.MULTI_CLUSTER_COUNTS).allMatch(count -> campaign.statistics().get(count) > 0, "happens");
+        assertThat(Count.MULTI_CLUSTER_COUNTS)
+                .allMatch(count -> campaign.statistics().get(count) > 0, "happens");
         assertThat(campaign.statistics().get(Count.RULE_A))
                 .as("durable nodes that came back")
                 .isPositive();

@@ -37,7 +37,9 @@ class EarlyAdmissionTest {
 
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();
-        assertThat(campaign.statistics().get(Count.EARLY_ADMISSIONS)).as(Count.EARLY_ADMISSIONS.text).isPositive();
+        assertThat(campaign.statistics().get(Count.EARLY_ADMISSIONS))
+                .as(Count.EARLY_ADMISSIONS.text)
+                .isPositive();
     }
 
     @Test
@@ -100,8 +102,10 @@ class EarlyAdmissionTest {
     /** The guarantees name this limit. */
     @Test
     void afterTwoTotalLossesWallClocksMustAgreeWithinTheShortenedQuarantine() {
-        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(10))).isNull();
-        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(20))).startsWith("I4");
+        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(10)))
+                .isNull();
+        assertThat(TotalLossSchedules.run(SafetyRules.DEFAULT, ZERO, ofSeconds(20)))
+                .startsWith("I4");
     }
 
     @ParameterizedTest

@@ -32,8 +32,8 @@ class LeaderSimulationTest {
     @CsvSource({"RELEASES_BEFORE_LISTENERS_END, I15", "CAMPAIGNS_BEFORE_RELEASE_ENDS, I16", "IGNORES_HAND_OVER, I17"})
     void simulationFindsAFaultThatIsPlantedInTheElection(ElectionFault fault, Invariant broken)
             throws InterruptedException, ExecutionException {
-        List<String> failures =
-                Campaign.run(seed -> Settings.withElections(seed, fault), 1, 10, 1).failures();
+        List<String> failures = Campaign.run(seed -> Settings.withElections(seed, fault), 1, 10, 1)
+                .failures();
 
         System.out.println(fault + " is found in " + failures.size() + " of 10 schedules");
         assertThat(failures).isNotEmpty().allMatch(failure -> failure.startsWith(broken.toString()));

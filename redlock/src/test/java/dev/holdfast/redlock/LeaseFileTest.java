@@ -167,7 +167,8 @@ class LeaseFileTest {
 
         assertThat(SavedLease.fromBytes(bytes)).contains(lease());
         assertThat(IntStream.rangeClosed(0, bytes.length + 1).filter(length -> length != bytes.length))
-                .allMatch(length -> SavedLease.fromBytes(Arrays.copyOf(bytes, length)).isEmpty());
+                .allMatch(length ->
+                        SavedLease.fromBytes(Arrays.copyOf(bytes, length)).isEmpty());
     }
 
     /** A sidecar of another version reads the file after an upgrade in place. */

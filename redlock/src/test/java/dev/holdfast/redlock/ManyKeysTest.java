@@ -51,8 +51,9 @@ class ManyKeysTest {
     }
 
     private List<Lease> acquired(Redlock client, List<Lock> keys) {
-        List<CompletableFuture<Acquisition>> asked =
-                keys.stream().map(key -> acquireAsync(client, key, Duration.ZERO)).toList();
+        List<CompletableFuture<Acquisition>> asked = keys.stream()
+                .map(key -> acquireAsync(client, key, Duration.ZERO))
+                .toList();
         nodes.advance(SECOND);
         return asked.stream()
                 .map(CompletableFuture::join)
@@ -115,6 +116,7 @@ class ManyKeysTest {
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
-        clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> acquireAsync(client, lock, wait)));
+        clients.forEach(client ->
+                IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> acquireAsync(client, lock, wait)));
     }
 }

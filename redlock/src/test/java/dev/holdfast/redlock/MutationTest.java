@@ -75,7 +75,10 @@ class MutationTest {
                             .as("seed %d with all rules", seed)
                             .isEmpty();
                     return new Finding(
-                            mutant, at(schedules, seed), violation, settings.isMisconfigured() ? "the same" : harm(mutant));
+                            mutant,
+                            at(schedules, seed),
+                            violation,
+                            settings.isMisconfigured() ? "the same" : harm(mutant));
                 }
             }
         }

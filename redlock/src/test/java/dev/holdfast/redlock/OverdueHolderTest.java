@@ -118,8 +118,8 @@ class OverdueHolderTest {
             long saved = random.nextInt(3) * SafetyRules.SEQUENCE_GAP_ON_RESUME + 1;
             long last = saved;
             for (int renewal = 0; renewal < 100; renewal++) {
-                long next =
-                        RenewalTime.nextSequenceNumber(last, token, token + (random.nextLong() >> random.nextInt(12, 50)));
+                long next = RenewalTime.nextSequenceNumber(
+                        last, token, token + (random.nextLong() >> random.nextInt(12, 50)));
                 assertThat(next).isGreaterThan(last).isLessThan(SafetyRules.DEFAULT.sequenceNumberAfterResume(saved));
                 last = next;
             }

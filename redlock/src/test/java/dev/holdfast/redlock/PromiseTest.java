@@ -25,7 +25,8 @@ class PromiseTest {
 
     private Lease acquire(Optional<Duration> maxHold) {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, maxHold, true);
-        CompletableFuture<Acquisition> acquisition = acquireAsync(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
+        CompletableFuture<Acquisition> acquisition =
+                acquireAsync(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
         nodes.advance(ROUND_TRIPS);
         return acquired(acquisition);
     }

@@ -22,7 +22,8 @@ class ReleasedLeasesTest {
                         SavedLease::lockName,
                         SavedLease::token,
                         SavedLease::attemptId,
-                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
+                        lease ->
+                                Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798421465881811L, attempt("8"), 30L, true),
@@ -39,7 +40,8 @@ class ReleasedLeasesTest {
                         SavedLease::lockName,
                         SavedLease::token,
                         SavedLease::attemptId,
-                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
+                        lease ->
+                                Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798665421011838L, attemptOfFormat3("7"), 30L, true),
@@ -58,7 +60,8 @@ class ReleasedLeasesTest {
                         SavedLease::lockName,
                         SavedLease::token,
                         SavedLease::attemptId,
-                        lease -> Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
+                        lease ->
+                                Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
                         SavedLease::permanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798797422215867L, attemptOfFormat4("8"), 30L, true),
@@ -76,8 +79,9 @@ class ReleasedLeasesTest {
     void everyLeaseIsWrittenAgainWithTheSameBytes(String version, int leases) throws IOException {
         assertThat(new ReleasedLeases(version).records())
                 .hasSize(leases)
-                .allSatisfy(bytes ->
-                        assertThat(SavedLease.fromBytes(bytes).orElseThrow().toBytes()).isEqualTo(bytes));
+                .allSatisfy(bytes -> assertThat(
+                                SavedLease.fromBytes(bytes).orElseThrow().toBytes())
+                        .isEqualTo(bytes));
     }
 
     private static String attempt(String number) {

@@ -156,7 +156,8 @@ class RequestBatcherTest {
 
     @Test
     void noRoundIsLargerThanOneCall() {
-        locks("held", 3 * RequestBatcher.MAX_BATCH_SIZE + 1).forEach(lock -> acquireAsync(process, lock, Duration.ZERO));
+        locks("held", 3 * RequestBatcher.MAX_BATCH_SIZE + 1)
+                .forEach(lock -> acquireAsync(process, lock, Duration.ZERO));
 
         assertThat(callsIn(PERIOD.plus(ROUND_TRIPS), renewalOf("held"))).containsExactly(64L, 64L, 64L, 1L);
     }

@@ -95,7 +95,8 @@ class SeveralHoldersTest {
             held(List.of(polled)).forEach(Lease::release);
             nodes.advance(Duration.ofSeconds(1));
         }
-        CompletableFuture<Acquisition> other = acquireAsync(nodes.client("other", LEASE), two.withHolders(1), Duration.ZERO);
+        CompletableFuture<Acquisition> other =
+                acquireAsync(nodes.client("other", LEASE), two.withHolders(1), Duration.ZERO);
         nodes.advance(ROUND_TRIPS);
         assertThat(held(List.of(other))).hasSize(1);
 
@@ -108,7 +109,8 @@ class SeveralHoldersTest {
     /** This allows the number of holders to be raised while a pod with the old setting holds the lock. */
     @Test
     void contenderConfiguredForOneHolderUsesTheFirstSlot() {
-        CompletableFuture<Acquisition> alone = acquireAsync(nodes.client("old", LEASE), THREE.withHolders(1), Duration.ZERO);
+        CompletableFuture<Acquisition> alone =
+                acquireAsync(nodes.client("old", LEASE), THREE.withHolders(1), Duration.ZERO);
         nodes.advance(ROUND_TRIPS);
 
         List<CompletableFuture<Acquisition>> asked = askAll(3, Duration.ZERO);

@@ -44,7 +44,10 @@ class SlowNodesTest {
         List<CompletableFuture<Acquisition>> asked = askForKeys(2000);
         lease.release();
 
-        assertThat(sent).hasSize(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT + 1).last().isInstanceOf(Request.Release.class);
+        assertThat(sent)
+                .hasSize(AttemptLimiter.MAX_ATTEMPTS_IN_FLIGHT + 1)
+                .last()
+                .isInstanceOf(Request.Release.class);
         nodes.advance(Duration.ofSeconds(1));
         assertThat(asked).allMatch(result -> result.join() instanceof Acquisition.Acquired);
         assertThat(count(Request.Acquire.class)).isEqualTo(2000);
@@ -108,11 +111,13 @@ class SlowNodesTest {
         List<Lock> all = IntStream.range(0, locks)
                 .mapToObj(lock -> Lock.named("election-" + lock, LEASE))
                 .toList();
-        all.forEach(lock ->
-                acquireAsync(holder, lock, Duration.ZERO).thenAccept(it -> held.add(((Acquisition.Acquired) it).lease())));
+        all.forEach(lock -> acquireAsync(holder, lock, Duration.ZERO)
+                .thenAccept(it -> held.add(((Acquisition.Acquired) it).lease())));
         nodes.advance(Duration.ofMillis(10));
         nodes.server(0).onCall(sent::addAll);
-        return all.stream().map(lock -> acquireAsync(a, lock, Contender.FOREVER)).toList();
+        return all.stream()
+                .map(lock -> acquireAsync(a, lock, Contender.FOREVER))
+                .toList();
     }
 
     private long pollsOfAMinute(Duration roundTrip) {

@@ -78,7 +78,8 @@ class WaiterOrderTest {
         List<Standing> standings = List.of(Standing.values());
         for (int i = 0; i < 2000; i++) {
             Standing standing = standings.get(random.nextInt(standings.size()));
-            long place = standing.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
+            long place =
+                    standing.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
             for (Standing other : standings) {
                 assertThat(place < other.boundaryPosition(NOW)).isEqualTo(standing.compareTo(other) < 0);

@@ -192,7 +192,10 @@ final class Checker {
         require(token > seen.largestToken, I4, "token " + token + " after " + seen.largestToken);
         seen.largestToken = token;
         SentAcquisition sentAcquisition = seen.sent.get(app.sent(lease).attempt);
-        require(sentAcquisition != null && token > sentAcquisition.largestTokenBefore, I3, "the token is not above all earlier ones");
+        require(
+                sentAcquisition != null && token > sentAcquisition.largestTokenBefore,
+                I3,
+                "the token is not above all earlier ones");
         checkAcknowledged(app, lease, seen, sentAcquisition == null ? 0 : simulation.now - sentAcquisition.at);
         require(token > seen.writtenToResource, I13, "the resource refused a new holder");
         seen.writtenToResource = token;
@@ -253,7 +256,9 @@ final class Checker {
         if (before.departure == Departure.VANISHED && settings.rememberVanished()) {
             require(simulation.now - before.heldAt >= delay * 0.85, "lockDelay was skipped after a holder vanished");
         }
-        if (before.departure == Departure.IN_ORDER && settings.focus == Settings.FaultFocus.CALM && !settings.isMisconfigured()) {
+        if (before.departure == Departure.IN_ORDER
+                && settings.focus == Settings.FaultFocus.CALM
+                && !settings.isMisconfigured()) {
             require(!isDirty, "lockDelay followed an orderly release");
         }
     }
@@ -272,7 +277,9 @@ final class Checker {
     /** The application requests no more promises. */
     void onVanished(Lease lease) {
         for (LockState seen : observed) {
-            seen.reliedOnLeases.stream().filter(reliedOnLease -> reliedOnLease.lease == lease).forEach(reliedOnLease -> reliedOnLease.vanished = true);
+            seen.reliedOnLeases.stream()
+                    .filter(reliedOnLease -> reliedOnLease.lease == lease)
+                    .forEach(reliedOnLease -> reliedOnLease.vanished = true);
         }
     }
 
@@ -357,7 +364,9 @@ final class Checker {
             if (reliedOnLease.host == host && reliedOnLease.isOfRunningProcess() && reliedOnLease.lease.isHeld()) {
                 requireInternal(!reliedOnLease.lapsed, I8, "a lease that had lapsed is held again");
                 if (!reliedOnLease.vanished) {
-                    require(reliedOnLease.requestValidity(simulation.now), "a promise was extended after a hand-over had begun");
+                    require(
+                            reliedOnLease.requestValidity(simulation.now),
+                            "a promise was extended after a hand-over had begun");
                     checkQuorumProtects(seen, reliedOnLease);
                 }
                 seen.heldAt = simulation.now;
@@ -374,7 +383,9 @@ final class Checker {
         Settings settings = simulation.settings;
         RecordProtection recordProtection = seen.protectionByAttempt.get(reliedOnLease.attempt);
         requireInternal(
-                recordProtection != null && simulation.now + reliedOnLease.left() / (1 - settings.drift) <= recordProtection.protectedByQuorumUntil + 1,
+                recordProtection != null
+                        && simulation.now + reliedOnLease.left() / (1 - settings.drift)
+                                <= recordProtection.protectedByQuorumUntil + 1,
                 I9,
                 "no quorum backs the validity that an application received");
     }
@@ -388,7 +399,8 @@ final class Checker {
                     throw new Violation(
                             I1,
                             "two holders: host" + holder.host.index + " with token " + holder.lease.fencingToken()
-                                    + " and host" + reliedOnLease.host.index + " with token " + reliedOnLease.lease.fencingToken());
+                                    + " and host" + reliedOnLease.host.index + " with token "
+                                    + reliedOnLease.lease.fencingToken());
                 }
                 holder = reliedOnLease;
             } else if (!reliedOnLease.isOfRunningProcess() || !reliedOnLease.lease.isHeld()) {

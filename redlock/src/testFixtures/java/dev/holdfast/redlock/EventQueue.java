@@ -54,7 +54,9 @@ final class EventQueue {
                 if (child >= size) {
                     break;
                 }
-                if (child + 1 < size && isBefore(times[child + 1], sequenceNumbers[child + 1], times[child], sequenceNumbers[child])) {
+                if (child + 1 < size
+                        && isBefore(
+                                times[child + 1], sequenceNumbers[child + 1], times[child], sequenceNumbers[child])) {
                     child++;
                 }
                 if (!isBefore(times[child], sequenceNumbers[child], time, order)) {

@@ -98,7 +98,10 @@ public final class ExternalFuzz {
                             fits ? last.members() : members,
                             members);
                 default ->
-                    new Change.Enter(place, (fits ? last.members() : members).memberAt(place), members.memberAt((place + 1) % 3));
+                    new Change.Enter(
+                            place,
+                            (fits ? last.members() : members).memberAt(place),
+                            members.memberAt((place + 1) % 3));
             };
         };
         CompletableFuture<Boolean> changed = new CompletableFuture<>();

@@ -173,7 +173,9 @@ final class ExternalState {
                 if (admitted) {
                     nodeSetSettings = new NodeSetSettings(own, admit.longestLeaseMillis());
                     history = new History(node.runId, replicationId());
-                    members = rules.inheritsRecords() ? members.merge(inherited).withMember(own, members.memberAt(own)) : members;
+                    members = rules.inheritsRecords()
+                            ? members.merge(inherited).withMember(own, members.memberAt(own))
+                            : members;
                 }
                 yield admitted;
             }

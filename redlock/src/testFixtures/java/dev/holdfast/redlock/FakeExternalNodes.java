@@ -70,7 +70,8 @@ final class FakeExternalNodes {
             List<String> holders =
                     clients.stream().filter(Client::holds).map(it -> it.name).toList();
             if (holders.size() > 1) {
-                exclusionViolation = Optional.of(Invariant.I1.describeViolation("two holders: " + String.join(" and ", holders)));
+                exclusionViolation =
+                        Optional.of(Invariant.I1.describeViolation("two holders: " + String.join(" and ", holders)));
             }
         }
     }
@@ -211,7 +212,8 @@ final class FakeExternalNodes {
             if (isDelayed) {
                 client.delayed.add(new DelayedChange(server, nodeIndex, change));
             }
-            boolean changed = !isDelayed && !client.cutOff.contains(server) && server.external.change(nodeIndex, change, 0);
+            boolean changed =
+                    !isDelayed && !client.cutOff.contains(server) && server.external.change(nodeIndex, change, 0);
             time.schedule(ROUND_TRIP, () -> onChanged.accept(changed));
         }
 

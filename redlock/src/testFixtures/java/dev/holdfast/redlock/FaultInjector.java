@@ -1,8 +1,8 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.ExternalNode.Voter;
-import dev.holdfast.redlock.Settings.FaultFocus;
 import dev.holdfast.redlock.Settings.DataLoss;
+import dev.holdfast.redlock.Settings.FaultFocus;
 import dev.holdfast.redlock.Statistics.Count;
 import java.util.Arrays;
 import java.util.List;
@@ -31,12 +31,13 @@ final class FaultInjector {
     }
 
     private void scheduleNextFault() {
-        simulation.scheduleAt(simulation.now + (long) (settings.faultInterval * (0.2 + 1.6 * random.nextDouble())), () -> {
-            if (!simulation.faultsEnded) {
-                injectRandomFault();
-                scheduleNextFault();
-            }
-        });
+        simulation.scheduleAt(
+                simulation.now + (long) (settings.faultInterval * (0.2 + 1.6 * random.nextDouble())), () -> {
+                    if (!simulation.faultsEnded) {
+                        injectRandomFault();
+                        scheduleNextFault();
+                    }
+                });
     }
 
     private void injectRandomFault() {
@@ -214,7 +215,8 @@ final class FaultInjector {
     }
 
     private static boolean hasMissed(Voter voter, Voter admitted) {
-        return voter.members().memberAt(admitted.place()).turn() < admitted.member().turn();
+        return voter.members().memberAt(admitted.place()).turn()
+                < admitted.member().turn();
     }
 
     private void restart(SimNode node) {

@@ -246,7 +246,16 @@ final class NodeState {
         long number = Math.max(lockRequest.hint(), at.token + 1);
         raiseGreatestToken(number);
         long operation = rules.operation(0, lockRequest.operation());
-        store(lockRequest, number, lockRequest.attempt(), lockRequest.attempt(), operation, lockRequest.leaseMillis(), dirty, lockRequest.keepMillis(), now);
+        store(
+                lockRequest,
+                number,
+                lockRequest.attempt(),
+                lockRequest.attempt(),
+                operation,
+                lockRequest.leaseMillis(),
+                dirty,
+                lockRequest.keepMillis(),
+                now);
         return new Reply.Granted(number, dirty);
     }
 
@@ -275,7 +284,16 @@ final class NodeState {
             raiseGreatestToken(number);
         }
         long operation = rules.operation(mine ? at.operation : 0, lockRequest.operation());
-        store(lockRequest, number, owner, lockRequest.attempt(), operation, lockRequest.leaseMillis(), dirty, lockRequest.keepMillis(), now);
+        store(
+                lockRequest,
+                number,
+                owner,
+                lockRequest.attempt(),
+                operation,
+                lockRequest.leaseMillis(),
+                dirty,
+                lockRequest.keepMillis(),
+                now);
         return new Reply.Done();
     }
 
@@ -294,7 +312,16 @@ final class NodeState {
         raiseGreatestToken(lockRequest.token());
         long operation = mine ? rules.operation(at.operation, lockRequest.operation()) : at.operation;
         long lease = mine ? lockRequest.leaseMillis() : at.leaseMillis;
-        store(lockRequest, lockRequest.token(), lockRequest.attempt(), at.attempt, operation, lease, at.dirty, lockRequest.keepMillis(), now);
+        store(
+                lockRequest,
+                lockRequest.token(),
+                lockRequest.attempt(),
+                at.attempt,
+                operation,
+                lease,
+                at.dirty,
+                lockRequest.keepMillis(),
+                now);
         return new Reply.Done();
     }
 
@@ -304,17 +331,32 @@ final class NodeState {
             return new Reply.Gone();
         }
         if (lockRequest.departure() == Departure.VANISHED) {
-            markVanished(lockRequest.lock(), lockRequest.token() == 0 ? at.token : lockRequest.token(), lockRequest.keepMillis(), now);
+            markVanished(
+                    lockRequest.lock(),
+                    lockRequest.token() == 0 ? at.token : lockRequest.token(),
+                    lockRequest.keepMillis(),
+                    now);
         }
-        boolean isOutdated =
-                lockRequest.departure() == Departure.IN_ORDER && at.dirty && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
+        boolean isOutdated = lockRequest.departure() == Departure.IN_ORDER
+                && at.dirty
+                && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
         boolean dirty = isOutdated || rules.isDirtyAfter(lockRequest.departure(), at.dirty);
-        String successor = lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
+        String successor =
+                lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
         if (successor.isEmpty()) {
             store(lockRequest, at.token, "-", LockRecord.FREE, 0, 0, dirty, lockRequest.keepMillis(), now);
         } else {
             String reserved = "~" + successor;
-            store(lockRequest, at.token, "-", reserved, lockRequest.operation(), lockRequest.reserveMillis(), dirty, lockRequest.keepMillis(), now);
+            store(
+                    lockRequest,
+                    at.token,
+                    "-",
+                    reserved,
+                    lockRequest.operation(),
+                    lockRequest.reserveMillis(),
+                    dirty,
+                    lockRequest.keepMillis(),
+                    now);
         }
         return new Reply.Done();
     }
@@ -325,7 +367,16 @@ final class NodeState {
             return new Reply.Gone();
         }
         boolean dirty = at.dirty && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
-        store(lockRequest, at.token, "-", LockRecord.KEPT, lockRequest.until(), lockRequest.millis(), dirty, lockRequest.millis(), now);
+        store(
+                lockRequest,
+                at.token,
+                "-",
+                LockRecord.KEPT,
+                lockRequest.until(),
+                lockRequest.millis(),
+                dirty,
+                lockRequest.millis(),
+                now);
         return new Reply.Done();
     }
 
@@ -367,17 +418,36 @@ final class NodeState {
             if (isBarred) {
                 vanished.put(lock, new VanishedHolder(at.token, Long.MAX_VALUE));
             }
-            store(on, at.token, "-", LockRecord.KEPT, PAUSE_MARKER_OPERATION, PAUSE_MARKER_LEASE_MILLIS, at.dirty || isBarred, 0, now);
+            store(
+                    on,
+                    at.token,
+                    "-",
+                    LockRecord.KEPT,
+                    PAUSE_MARKER_OPERATION,
+                    PAUSE_MARKER_LEASE_MILLIS,
+                    at.dirty || isBarred,
+                    0,
+                    now);
         } else if (at.attempt.equals(step)) {
             String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;
-            store(on, at.token, displaced, LockRecord.KEPT, PAUSE_MARKER_OPERATION, PAUSE_MARKER_LEASE_MILLIS, at.dirty, 0, now);
+            store(
+                    on,
+                    at.token,
+                    displaced,
+                    LockRecord.KEPT,
+                    PAUSE_MARKER_OPERATION,
+                    PAUSE_MARKER_LEASE_MILLIS,
+                    at.dirty,
+                    0,
+                    now);
         }
     }
 
     private Reply enlist(Request.Enlist lockRequest, long now) {
         Waiters queue = queues.get(lockRequest.lock());
-        Map<String, Long> roster =
-                queue != null ? queue.expiryByWaiter : rosters.computeIfAbsent(lockRequest.lock(), _ -> new TreeMap<>());
+        Map<String, Long> roster = queue != null
+                ? queue.expiryByWaiter
+                : rosters.computeIfAbsent(lockRequest.lock(), _ -> new TreeMap<>());
         roster.values().removeIf(until -> until < now);
         if (!lockRequest.entry().isEmpty()) {
             String name = lockRequest.entry().substring(0, lockRequest.entry().indexOf(' ') + 1);

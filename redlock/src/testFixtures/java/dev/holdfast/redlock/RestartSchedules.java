@@ -51,7 +51,8 @@ final class RestartSchedules {
     }
 
     private static boolean isAcquiredWithin(Duration time, VirtualNodes on) {
-        CompletableFuture<Acquisition> result = acquireAsync(on.client("b", MAX_LEASE_DURATION), LOCK, Contender.FOREVER);
+        CompletableFuture<Acquisition> result =
+                acquireAsync(on.client("b", MAX_LEASE_DURATION), LOCK, Contender.FOREVER);
         on.advance(time);
         return result.isDone();
     }

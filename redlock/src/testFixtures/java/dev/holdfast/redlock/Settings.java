@@ -116,10 +116,13 @@ final class Settings {
         this.random = new SimRandom(seed);
         FaultFocus drawn = seed % 16 == 0 ? FaultFocus.CALM : random.oneOf(FaultFocus.values());
         drawn = admitsEarly && (drawn == FaultFocus.CALM || seed % 3 == 0) ? FaultFocus.RESTARTS : drawn;
-        this.focus = drawn == FaultFocus.CALM && hasScenario(MultiClusterScenario.OUTAGES) ? FaultFocus.EVERYTHING : drawn;
+        this.focus =
+                drawn == FaultFocus.CALM && hasScenario(MultiClusterScenario.OUTAGES) ? FaultFocus.EVERYTHING : drawn;
         this.nodes = Math.max(
                 random.oneOf(1, 3, 3, 3, 3, 3, 3, 5, 5, 7),
-                scene.isPresent() ? 3 : mistake.map(AddressMisconfiguration::minNodes).orElse(1));
+                scene.isPresent()
+                        ? 3
+                        : mistake.map(AddressMisconfiguration::minNodes).orElse(1));
         // After a mistake, nodes may have to be admitted by the clock.
         this.dataLoss = isMisconfigured() || (admitsEarly && seed % 2 == 0) ? DataLoss.ALL_LOST : memory(nodes, random);
         this.clients = random.oneOf(2, 2, 3, 3, 3, 4);
@@ -151,8 +154,9 @@ final class Settings {
         this.longDelay = (focus == FaultFocus.EXPIRY ? 25 : 3) * lease;
         this.faultInterval = calm ? 0 : (long) (lease * (0.3 + 3 * random.nextDouble()));
         // A set of clusters is new, so it starts by the clock.
-        this.wrongWallClocks =
-                scene.isEmpty() && dataLoss != DataLoss.ALL_LOST && random.percent(focus == FaultFocus.MINORITIES ? 90 : 60);
+        this.wrongWallClocks = scene.isEmpty()
+                && dataLoss != DataLoss.ALL_LOST
+                && random.percent(focus == FaultFocus.MINORITIES ? 90 : 60);
         this.slewedClocks = focus == FaultFocus.CLOCKS || random.percent(20);
         this.suspends = focus == FaultFocus.CLOCKS && random.percent(50);
         this.nodeClockJumps = focus == FaultFocus.CLOCKS || random.percent(30);
@@ -164,8 +168,8 @@ final class Settings {
         this.usesShortWaits = random.percent(30);
         this.maxRequestedValidity = Duration.ofNanos(random.oneOf(lease, lease, lease / 4));
         // A process does not resume the leases of another list of nodes.
-        this.resumesLeases =
-                seed / 16 % 3 != 2 && scene.filter(MultiClusterScenario::isMisconfiguration).isEmpty();
+        this.resumesLeases = seed / 16 % 3 != 2
+                && scene.filter(MultiClusterScenario::isMisconfiguration).isEmpty();
         this.usesPriorities = seed / 16 % 5 == 3;
         this.hasStalls = seed % 4 == 1 && mistake.isEmpty();
     }
@@ -244,7 +248,8 @@ final class Settings {
     /** A schedule of two clusters, with each scene in turn. */
     static Settings acrossClusters(long seed) {
         List<MultiClusterScenario> all = List.of(MultiClusterScenario.values());
-        return new Settings(seed, Optional.of(AddressMisconfiguration.NONE), Optional.of(all.get((int) (seed % all.size()))));
+        return new Settings(
+                seed, Optional.of(AddressMisconfiguration.NONE), Optional.of(all.get((int) (seed % all.size()))));
     }
 
     boolean hasScenario(MultiClusterScenario which) {
@@ -260,7 +265,8 @@ final class Settings {
         if (nodes == 1) {
             return random.oneOf(DataLoss.KEPT, DataLoss.ALL_LOST);
         }
-        return random.oneOf(DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.ALL_LOST, DataLoss.KEPT);
+        return random.oneOf(
+                DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.SOME_LOST, DataLoss.ALL_LOST, DataLoss.KEPT);
     }
 
     @Override
@@ -270,7 +276,8 @@ final class Settings {
                 + scene.map(it -> "two clusters, " + it + ", ").orElse("") + clients + " clients, "
                 + locks + " locks, " + holders
                 + " holders, lease "
-                + lease / 1_000_000 + " ms, longest " + maxLeaseDuration.toMillis() + " ms, drift " + drift + ", focus " + focus
+                + lease / 1_000_000 + " ms, longest " + maxLeaseDuration.toMillis() + " ms, drift " + drift + ", focus "
+                + focus
                 + ", memory " + dataLoss + ", loss " + lossPercent + " %, slow " + slowPercent + " %, "
                 + (lockNames[0].permanent() ? "permanent" : "forgotten") + ", lockDelay "
                 + lockNames[0].lockDelay().toMillis() + " ms"
@@ -278,7 +285,8 @@ final class Settings {
                         .maxHold()
                         .map(bound -> ", maxHold " + bound.toMillis() + " ms")
                         .orElse("")
-                + (resumesLeases ? ", resumes" : "") + (usesPriorities ? ", standings" : "") + (hasStalls ? ", stalls" : "")
+                + (resumesLeases ? ", resumes" : "") + (usesPriorities ? ", standings" : "")
+                + (hasStalls ? ", stalls" : "")
                 + (admitsEarly ? ", early admissions" : "")
                 + (mixedLeases ? ", mixed leases" : "")
                 + (wrongWallClocks ? ", wrong wall clocks" : "")

@@ -62,14 +62,19 @@ final class SimAddresses {
             case LISTS_DIFFER -> addSecond(randomNodeIndexes());
             case SEVERAL_SERVERS ->
                 simulation.scheduleAt(
-                        random.nextBoolean() ? 0 : random.below(settings.horizon / 2), () -> addSecond(randomNodeIndexes()));
+                        random.nextBoolean() ? 0 : random.below(settings.horizon / 2),
+                        () -> addSecond(randomNodeIndexes()));
             case ONE_NAME_MOVES -> {
                 int nodeIndex = randomNodeIndex();
                 List<SimNode> all = List.of(simulation.nodes[nodeIndex], newServer(nodeIndex), newServer(nodeIndex));
                 repeat(3 * maxLease, () -> move(all.get((int) random.below(all.size()))));
             }
-            case NAMES_MOVE -> repeat(6 * maxLease, () -> randomNodeIndexes().forEach(nodeIndex -> move(newServer(nodeIndex))));
-            case REPLICA -> repeat(6 * maxLease, () -> randomNodeIndexes().forEach(nodeIndex -> failOver(simulation.nodes[nodeIndex])));
+            case NAMES_MOVE ->
+                repeat(6 * maxLease, () -> randomNodeIndexes().forEach(nodeIndex -> move(newServer(nodeIndex))));
+            case REPLICA ->
+                repeat(
+                        6 * maxLease,
+                        () -> randomNodeIndexes().forEach(nodeIndex -> failOver(simulation.nodes[nodeIndex])));
         }
     }
 

@@ -128,9 +128,12 @@ final class SimClusters {
             }
             case CLUSTERS_CHANGE -> repeat(2 * settings.maxLeaseDuration.toNanos(), this::changeAnyList);
             case OTHER_ORDER -> restartClusterAWith(new Config(otherOrder(), correctConfig.maxLeaseDuration));
-            case OTHER_MAX_LEASE -> restartClusterAWith(new Config(correctConfig.slots, Duration.ofNanos(settings.lease)));
+            case OTHER_MAX_LEASE ->
+                restartClusterAWith(new Config(correctConfig.slots, Duration.ofNanos(settings.lease)));
             case OTHER_NUMBER ->
-                restartClusterAWith(new Config(first(correctConfig.slots.size() < settings.nodes ? settings.nodes : fewer()), correctConfig.maxLeaseDuration));
+                restartClusterAWith(new Config(
+                        first(correctConfig.slots.size() < settings.nodes ? settings.nodes : fewer()),
+                        correctConfig.maxLeaseDuration));
         }
     }
 

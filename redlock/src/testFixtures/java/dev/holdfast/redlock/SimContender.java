@@ -249,7 +249,8 @@ final class SimContender extends SimApp {
             long time = random.percent(70) ? random.below(leaseTime) : random.below(6 * leaseTime);
             if (random.percent(10)) {
                 // At most the longest lease that the node set, or else the lock, allows.
-                Duration most = simulation.settings.admitsEarly ? lock.leaseDuration() : simulation.settings.maxLeaseDuration;
+                Duration most =
+                        simulation.settings.admitsEarly ? lock.leaseDuration() : simulation.settings.maxLeaseDuration;
                 long longer = leaseTime + random.below(Math.max(0, most.toNanos() - leaseTime) + 1);
                 host.after(random.below(2 * leaseTime), () -> held.renew(Duration.ofMillis(longer / 1_000_000)));
             }

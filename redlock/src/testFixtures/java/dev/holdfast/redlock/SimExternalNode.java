@@ -10,7 +10,8 @@ import java.util.function.Supplier;
 final class SimExternalNode implements ExternalNode {
 
     private static final Reply OTHER_SET_REPLY = new Reply.NoVote("its marker has another place or longest lease");
-    private static final Reply OTHER_NODE_COUNT_REPLY = new Reply.Unreachable("its node set has another number of nodes");
+    private static final Reply OTHER_NODE_COUNT_REPLY =
+            new Reply.Unreachable("its node set has another number of nodes");
 
     private final Simulation simulation;
     private final SimHost host;
@@ -44,7 +45,8 @@ final class SimExternalNode implements ExternalNode {
                     Reply reply = server.apply(request, sentAt);
                     Optional<Voter> voter = server.state.external.voter(nodeIndex, nodeCount);
                     if (voter.isPresent() && voter.get().members().places().size() != nodeCount) {
-                        return new Response(OTHER_NODE_COUNT_REPLY, () -> onReply.accept(OTHER_NODE_COUNT_REPLY, Optional.empty()));
+                        return new Response(
+                                OTHER_NODE_COUNT_REPLY, () -> onReply.accept(OTHER_NODE_COUNT_REPLY, Optional.empty()));
                     }
                     return new Response(reply, () -> onReply.accept(reply, voter));
                 },
@@ -95,7 +97,8 @@ final class SimExternalNode implements ExternalNode {
                 change instanceof Change.Admit admission ? admission.admit() : new Request.Status(""),
                 (server, _) -> {
                     boolean changed = server.change(nodeIndex, change);
-                    return new Response(changed ? new Reply.Done() : new Reply.Stale(), () -> onChanged.accept(changed));
+                    return new Response(
+                            changed ? new Reply.Done() : new Reply.Stale(), () -> onChanged.accept(changed));
                 },
                 _ -> onChanged.accept(false));
         probeConnection.flush();

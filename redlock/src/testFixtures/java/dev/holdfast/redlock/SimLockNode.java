@@ -238,7 +238,8 @@ final class SimLockNode implements LockNode {
         if (host.cutFrom[slot] || simulation.isLost() || arrival >= call.giveUpAt) {
             timeOut(call);
         } else {
-            simulation.scheduleAt(arrival, () -> host.deliver(SimHost.EventKind.REPLY, boot, () -> answer(call, reply)));
+            simulation.scheduleAt(
+                    arrival, () -> host.deliver(SimHost.EventKind.REPLY, boot, () -> answer(call, reply)));
         }
     }
 
@@ -286,7 +287,8 @@ final class SimLockNode implements LockNode {
         if (connection == broken) {
             connection = new Connection(server.get());
             if (connection.node != broken.node) {
-                subscriptions.forEach((subscription, lock) -> broken.node.moveSubscription(lock, subscription, connection.node));
+                subscriptions.forEach(
+                        (subscription, lock) -> broken.node.moveSubscription(lock, subscription, connection.node));
             }
         }
         List<Call> unanswered = List.copyOf(broken.open);

@@ -203,7 +203,12 @@ final class SimNode {
         if (durableStorage
                 && simulation.settings.scene.isPresent()
                 && change instanceof Change.Admit(var lockRequest, var expected, var inherited)) {
-            var durable = new Request.Admit(lockRequest.run(), lockRequest.nonce(), lockRequest.floor(), lockRequest.longestLeaseMillis(), true);
+            var durable = new Request.Admit(
+                    lockRequest.run(),
+                    lockRequest.nonce(),
+                    lockRequest.floor(),
+                    lockRequest.longestLeaseMillis(),
+                    true);
             return new Change.Admit(durable, expected, inherited);
         }
         return change;
@@ -254,7 +259,8 @@ final class SimNode {
             seen.attempt = LockRecord.FREE;
             simulation.statistics.add(Count.EXPIRED);
         }
-        if (reply instanceof Reply.Granted || (reply instanceof Reply.Done && !(lockRequest instanceof Request.Withdraw))) {
+        if (reply instanceof Reply.Granted
+                || (reply instanceof Reply.Done && !(lockRequest instanceof Request.Withdraw))) {
             boolean sameAttempt = seen.attempt.equals(after.attempt());
             checkChange(lockRequest, before, after, seen);
             // An acknowledgement counts from when its request was sent. A request that arrives twice is acknowledged
@@ -271,18 +277,21 @@ final class SimNode {
         }
     }
 
-    private void checkChange(Request.OnLock lockRequest, NodeState.Entry before, NodeState.Entry after, LockState seen) {
+    private void checkChange(
+            Request.OnLock lockRequest, NodeState.Entry before, NodeState.Entry after, LockState seen) {
         require(quarantineIsOver(), I11, "a grant within the longest lease of a loss of memory");
         if (before.dirty() && !after.dirty()) {
             require(
                     lockRequest instanceof Request.Keep
-                            || (lockRequest instanceof Request.Release release && release.departure() == Departure.IN_ORDER),
+                            || (lockRequest instanceof Request.Release release
+                                    && release.departure() == Departure.IN_ORDER),
                     I12,
                     "a node became clean without an orderly release");
         }
         boolean sameAttempt = seen.attempt.equals(after.attempt());
         if (!sameAttempt && !seen.attempt.equals(LockRecord.FREE) && !isGivenBack(lockRequest)) {
-            boolean reserved = lockRequest instanceof Request.Acquire acquire && seen.attempt.equals("~" + acquire.waiter());
+            boolean reserved =
+                    lockRequest instanceof Request.Acquire acquire && seen.attempt.equals("~" + acquire.waiter());
             long unchangedFor = simulation.now - seen.sentAt;
             // A reserved or kept record is no lease, and a late request may write it a second time.
             boolean watched = seen.attempt.startsWith("~")

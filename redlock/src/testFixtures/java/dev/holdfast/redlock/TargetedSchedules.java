@@ -134,7 +134,9 @@ final class TargetedSchedules {
     private @Nullable String tokenOfY(int one, int other, long hint) {
         long a = acquire(one, Y, hint);
         long b = acquire(other, Y, hint);
-        return a > 0 && b > 0 && Math.max(a, b) <= 5 ? I4.describeViolation("token " + Math.max(a, b) + " after 5") : null;
+        return a > 0 && b > 0 && Math.max(a, b) <= 5
+                ? I4.describeViolation("token " + Math.max(a, b) + " after 5")
+                : null;
     }
 
     // ------ the schedules. X gets token 5, then nodes lose their memory. No wall clock helps.
@@ -277,7 +279,8 @@ final class TargetedSchedules {
         var remembered = new SafetyRules.RememberedGeneration("first", nodes[0].greatestToken());
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
-        if (sendRequest(0, new Request.Status("n")) instanceof Reply.Forgotten loss && rules.mayReadmit(remembered, loss)) {
+        if (sendRequest(0, new Request.Status("n")) instanceof Reply.Forgotten loss
+                && rules.mayReadmit(remembered, loss)) {
             sendRequest(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
         }
         return acquire(0, Y, 6) > 0 ? I7.describeViolation("a live lease was forgotten") : null;

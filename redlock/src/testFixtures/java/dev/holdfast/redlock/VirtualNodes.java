@@ -27,7 +27,8 @@ public final class VirtualNodes {
 
     private static final int MAX_SKEW_MICROS = 100_000;
 
-    private static final long MAX_ROSTER_REQUEST_DELAY_NANOS = Duration.ofSeconds(3).toNanos();
+    private static final long MAX_ROSTER_REQUEST_DELAY_NANOS =
+            Duration.ofSeconds(3).toNanos();
 
     public final Random random;
 
@@ -119,7 +120,13 @@ public final class VirtualNodes {
 
     Redlock engine(String name, Duration maxLeaseDuration, VirtualProcess process, SafetyRules rules) {
         return new Redlock(
-                links(process), name, maxLeaseDuration, process, RedlockObserver.NONE, rules, Membership.SINGLE_CLUSTER);
+                links(process),
+                name,
+                maxLeaseDuration,
+                process,
+                RedlockObserver.NONE,
+                rules,
+                Membership.SINGLE_CLUSTER);
     }
 
     private List<LockNode> links(VirtualProcess process) {
@@ -329,7 +336,9 @@ public final class VirtualNodes {
         }
 
         private long arrival(long last) {
-            long latency = hasFixedLatency ? ROUND_TRIP.toNanos() / 2 : random.nextLong(MAX_ONE_WAY_NANOS / 2, MAX_ONE_WAY_NANOS);
+            long latency = hasFixedLatency
+                    ? ROUND_TRIP.toNanos() / 2
+                    : random.nextLong(MAX_ONE_WAY_NANOS / 2, MAX_ONE_WAY_NANOS);
             return Math.max(last, now + latency);
         }
 

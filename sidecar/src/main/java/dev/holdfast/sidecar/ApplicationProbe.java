@@ -197,7 +197,8 @@ final class ApplicationProbe implements AutoCloseable {
         }
         lastReportedHealthy = isHealthy;
         String check = "GET :" + healthCheck.port() + healthCheck.path();
-        unhealthyReason = failure.map(cause -> "the check " + check + " of appHealth has failed: " + cause.getMessage());
+        unhealthyReason =
+                failure.map(cause -> "the check " + check + " of appHealth has failed: " + cause.getMessage());
         if (isHealthy) {
             log.atInfo().addKeyValue("lock", election.lock()).log("the application is healthy");
         } else {

@@ -29,7 +29,9 @@ final class OrphanedKeys {
     void onRestarts(ContainerRestarts updated) {
         restarts = updated;
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(RECLAIM_GRACE_PERIOD))) {
-            keysUnusedSinceRestart().filter(key -> updated.haveAllRestartedSince(lastUsedAt(key))).forEach(KeyLease::abandon);
+            keysUnusedSinceRestart()
+                    .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))
+                    .forEach(KeyLease::abandon);
         }
     }
 

@@ -31,7 +31,8 @@ final class Priority {
     private static final Logger log = LoggerFactory.getLogger("application");
 
     /** How often an idle holder checks for a pod that is waiting for the lock. */
-    private static final long WAITER_CHECK_INTERVAL_NANOS = Duration.ofMillis(1500).toNanos();
+    private static final long WAITER_CHECK_INTERVAL_NANOS =
+            Duration.ofMillis(1500).toNanos();
 
     private final Election election;
     private final Environment environment;
@@ -217,7 +218,8 @@ final class Priority {
         if (!isWaiterCheckPending && idleTerm().isPresent()) {
             isWaiterCheckPending = true;
             environment.after(
-                    WAITER_CHECK_INTERVAL_NANOS - Math.floorMod(environment.now().monotonic(), WAITER_CHECK_INTERVAL_NANOS),
+                    WAITER_CHECK_INTERVAL_NANOS
+                            - Math.floorMod(environment.now().monotonic(), WAITER_CHECK_INTERVAL_NANOS),
                     () -> election.findRequestingWaiter().thenAccept(this::onWaiterCheckResult));
         }
     }
@@ -228,7 +230,8 @@ final class Priority {
      */
     private synchronized void onWaiterCheckResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> idleTerm()
-                .ifPresent(term -> election.handOver(term.fencingToken(), successor, () -> confirmIdleHandOver(successor))));
+                .ifPresent(term ->
+                        election.handOver(term.fencingToken(), successor, () -> confirmIdleHandOver(successor))));
         isWaiterCheckPending = false;
         scheduleWaiterCheck();
     }

@@ -33,7 +33,12 @@ final class ServedLeader implements ServedLock {
     private final Priority priority;
 
     /** @param onHealthCheckPassed runs after each health check that succeeds */
-    ServedLeader(Election election, Priority priority, LockConfig config, StartPolicy startPolicy, Runnable onHealthCheckPassed) {
+    ServedLeader(
+            Election election,
+            Priority priority,
+            LockConfig config,
+            StartPolicy startPolicy,
+            Runnable onHealthCheckPassed) {
         this.election = election;
         this.preferenceRank = new PreferenceRank(election.lock(), election::prefer);
         this.priority = priority;
@@ -117,7 +122,8 @@ final class ServedLeader implements ServedLock {
     }
 
     private void startProbe(AppHealth health, boolean presumedHealthy) {
-        probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::isStartupFailure, onHealthCheckPassed);
+        probe = new ApplicationProbe(
+                election, health, presumedHealthy, startPolicy::isStartupFailure, onHealthCheckPassed);
         probe.start();
     }
 

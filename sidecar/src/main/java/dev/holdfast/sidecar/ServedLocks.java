@@ -113,7 +113,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .addKeyValue("leaseDuration", updated.lock().leaseDuration())
                 .addKeyValue("lockDelay", updated.lock().lockDelay())
                 .addKeyValue(
-                        "maxHold", updated.lock().maxHold().map(Object::toString).orElse("none"))
+                        "maxHold",
+                        updated.lock().maxHold().map(Object::toString).orElse("none"))
                 .addKeyValue("holders", updated.lock().holders())
                 .addKeyValue("appHealth", updated.appHealth().isPresent())
                 .addKeyValue("suspend", updated.suspend())
@@ -166,13 +167,15 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     private Optional<ServedLeader> findLeaderLock(String name) {
-        return ofType(ServedLeader.class).filter(lock -> lock.name().equals(name)).findAny();
+        return ofType(ServedLeader.class)
+                .filter(lock -> lock.name().equals(name))
+                .findAny();
     }
 
     /** Starts to hand over all locks and shards. The future completes when every {@link ServedLock#leaveRoster} has. */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
-        CompletableFuture<Void> gone =
-                CompletableFuture.allOf(all.stream().map(ServedLock::leaveRoster).toArray(CompletableFuture[]::new));
+        CompletableFuture<Void> gone = CompletableFuture.allOf(
+                all.stream().map(ServedLock::leaveRoster).toArray(CompletableFuture[]::new));
         elections().forEach(stopElection);
         return gone;
     }

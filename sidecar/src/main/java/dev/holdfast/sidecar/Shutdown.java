@@ -69,8 +69,8 @@ record Shutdown(
      */
     void run(Tick sigtermAt, boolean hasRequestedRestart) {
         locks.ofType(ServedLeader.class).forEach(ServedLeader::stopProbe);
-        boolean holds =
-                locks.elections().anyMatch(Shutdown::isLeading) || !leases.heldLeases().isEmpty();
+        boolean holds = locks.elections().anyMatch(Shutdown::isLeading)
+                || !leases.heldLeases().isEmpty();
         if (holds
                 && conditions.isPresent()
                 && isOnlySidecarReplaced(conditions.get(), hasRequestedRestart, sigtermAt)
@@ -98,7 +98,8 @@ record Shutdown(
         return awaitApiServerResult(response.copy(), sigtermAt)
                 || (pod.failedRequestCount() == failures
                         && savedState.isSavingLeases()
-                        && response.completeOnTimeout(false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                        && response.completeOnTimeout(
+                                        false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                                 .join());
     }
 
@@ -136,7 +137,8 @@ record Shutdown(
         CompletableFuture<Void> rostersLeft = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = leases.stop();
         CompletableFuture<Boolean> hasEnded = conditions
-                .map(pod -> pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayImageChangeExplainSigterm()))
+                .map(pod ->
+                        pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayImageChangeExplainSigterm()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
         if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();
@@ -157,7 +159,8 @@ record Shutdown(
             conditions.ifPresent(pod -> releaseWhenPodFinishes(pod, INITIAL_POD_POLL_DELAY));
             locks.elections().forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
-            rostersLeft.completeOnTimeout(null, ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            rostersLeft
+                    .completeOnTimeout(null, ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
         Collection<Redlock> engines = locks.engines().values();
@@ -187,7 +190,9 @@ record Shutdown(
     private void serveLastRequests(Tick sigtermAt) {
         log.info(
                 "the validity that the application was given outlasts this pod; the leases end when that validity ends, or when the kubelet reports the end of the pod");
-        sleep(podTermination.servingTimeAfterSigterm().minusNanos(environment.now().leastSince(sigtermAt)));
+        sleep(podTermination
+                .servingTimeAfterSigterm()
+                .minusNanos(environment.now().leastSince(sigtermAt)));
     }
 
     private void releaseAll() {

@@ -17,9 +17,9 @@ import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
-import dev.holdfast.sidecar.http.PreboundSocketTransport;
 import dev.holdfast.sidecar.http.EventLoopEnvironment;
 import dev.holdfast.sidecar.http.HealthServer;
+import dev.holdfast.sidecar.http.PreboundSocketTransport;
 import dev.holdfast.sidecar.http.StopOnLossGuard;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
@@ -128,10 +128,12 @@ public final class SidecarMain {
         this.cpuWatch = new CpuWatch(environment, this::onCpuStarvationChanged);
         metrics.registerCpuStarvationCounter(cpuWatch::starvedSeconds);
         this.keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), metrics::recordKeyEnded);
-        this.locks = new ServedLocks(config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
+        this.locks = new ServedLocks(
+                config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
         podConditions.ifPresent(maintained -> {
             metrics.registerPodConditionFailuresCounter(maintained::failedRequestCount);
-            maintained.watchApplication(() -> !keyLeaseRegistry.heldLeases().isEmpty(), this::onApplicationRunningChanged);
+            maintained.watchApplication(
+                    () -> !keyLeaseRegistry.heldLeases().isEmpty(), this::onApplicationRunningChanged);
         });
         OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
         OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.systemUTC());
@@ -141,8 +143,13 @@ public final class SidecarMain {
         this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
         this.podWatch = startPolicy.startPodWatch(
-                environment, pod, locks.leaderElections(), locks::setPodPriority, podConditions.flatMap(_ -> savedState.restartMarkerFile()));
-        this.configWatch = new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
+                environment,
+                pod,
+                locks.leaderElections(),
+                locks::setPodPriority,
+                podConditions.flatMap(_ -> savedState.restartMarkerFile()));
+        this.configWatch =
+                new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -161,8 +168,8 @@ public final class SidecarMain {
             // Install the handler only now. If a signal ended the wait above with exit code 0, the application would
             // start without its locks.
             AtomicReference<Runnable> onSignal = installShutdownHook();
-            PreboundSocketTransport sockets =
-                    PreboundSocketTransport.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
+            PreboundSocketTransport sockets = PreboundSocketTransport.open(
+                    SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the sidecar starts");
             SidecarMain sidecar = new SidecarMain(config, sockets);
@@ -254,7 +261,10 @@ public final class SidecarMain {
     private ServedLeader createLeaderLock(LockConfig lock) {
         Election election = new Election(engineFor(lock.nodeSet()), lock.lock());
         Priority priority = new Priority(
-                election, startPolicy, environment, () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
+                election,
+                startPolicy,
+                environment,
+                () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
         podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::flags));
         metrics.add(election);
         election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
@@ -262,14 +272,16 @@ public final class SidecarMain {
     }
 
     private ServedShards createShardsLock(LockConfig lock) {
-        Shards shards = new Shards(engineFor(lock.nodeSet()), lock.lock(), lock.shardCount(), config.kubernetesNode(), environment);
+        Shards shards = new Shards(
+                engineFor(lock.nodeSet()), lock.lock(), lock.shardCount(), config.kubernetesNode(), environment);
         podConditions.ifPresent(maintained -> maintained.maintainCondition(shards));
         metrics.add(shards);
         ShardEventLogger.attachTo(shards);
         shards.setHandOverTimeout(lock.handOverTimeout());
         shards.expectResize(lock.pendingShardCount() > 0);
         shards.suspend(lock.suspend());
-        IntConsumer confirm = next -> podConditions.ifPresent(maintained -> maintained.confirmResize(shards.lock(), next));
+        IntConsumer confirm =
+                next -> podConditions.ifPresent(maintained -> maintained.confirmResize(shards.lock(), next));
         confirm.accept(lock.pendingShardCount());
         return new ServedShards(shards, confirm);
     }
@@ -281,8 +293,10 @@ public final class SidecarMain {
 
     private Redlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
-            RedlockObserver observer = metrics.createObserver(set.name(), set.nodes().size());
-            Redlock opened = ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
+            RedlockObserver observer =
+                    metrics.createObserver(set.name(), set.nodes().size());
+            Redlock opened =
+                    ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
             savedState.enableSaving(opened, set.uid());
             apiListening.thenRun(opened::start);
             metrics.add(set.name(), opened);
@@ -296,13 +310,17 @@ public final class SidecarMain {
         if (startPolicy.delaysHandOvers()) {
             apiForDelayedHandOvers = Optional.of(api);
         }
-        HealthServer health = createHealthServer().onPreStopHook(podTermination::onPreStopHook).exposeClusterHolderRoute(api);
+        HealthServer health = createHealthServer()
+                .onPreStopHook(podTermination::onPreStopHook)
+                .exposeClusterHolderRoute(api);
         // Start the API before the health server, because the first server adopts the socket that was bound early.
-        Future<?> listening = api.listen(config.apiPort(), config.localDevAddress()).compose(_ -> {
-            sockets.startAccepting();
-            sockets.useHealthSocketForNextServer();
-            return health.listen(config.healthAddress(), config.healthPort()).onSuccess(_ -> sockets.startAccepting());
-        });
+        Future<?> listening = api.listen(config.apiPort(), config.localDevAddress())
+                .compose(_ -> {
+                    sockets.startAccepting();
+                    sockets.useHealthSocketForNextServer();
+                    return health.listen(config.healthAddress(), config.healthPort())
+                            .onSuccess(_ -> sockets.startAccepting());
+                });
         try {
             listening.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -337,7 +355,9 @@ public final class SidecarMain {
                         config.podName(),
                         locks.leaderElections(),
                         locks.ofType(ServedMutex.class).map(ServedMutex::mutex).toList(),
-                        locks.ofType(ServedShards.class).map(ServedShards::shards).toList(),
+                        locks.ofType(ServedShards.class)
+                                .map(ServedShards::shards)
+                                .toList(),
                         keyLeaseRegistry,
                         workerSettings());
     }
@@ -346,7 +366,11 @@ public final class SidecarMain {
         WorkerHistoryStore seen = savedState.loadWorkerHistory();
         WorkerReportLogger workerReportLogger = new WorkerReportLogger();
         return new ApiServer.WorkerSettings(
-                startPolicy.leaderLockKind(), seen.histories(), cpuWatch::isStarved, locks::unhealthyReason, (lock, report) -> {
+                startPolicy.leaderLockKind(),
+                seen.histories(),
+                cpuWatch::isStarved,
+                locks::unhealthyReason,
+                (lock, report) -> {
                     seen.put(lock, report.history());
                     workerReportLogger.onReport(lock, report);
                     locks.onWorkerReport(lock, report);
@@ -356,11 +380,15 @@ public final class SidecarMain {
     private HealthServer createHealthServer() {
         Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isDebugCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
-                .startupBlockReason(whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
+                .startupBlockReason(
+                        whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
                 .or(podWatch::startupBlockReason);
-        HealthServer server = new HealthServer(vertx, startPolicy.locksRequiredForStartup(locks.leaderElections()), metrics::scrape)
+        HealthServer server = new HealthServer(
+                        vertx, startPolicy.locksRequiredForStartup(locks.leaderElections()), metrics::scrape)
                 .withProbeChecks(podWatch::livenessFailureReason, whyNotStart);
-        return StopOnLossGuard.fromEnvironment(System.getenv(), locks.leaderElections()).map(server::withStopOnLossGuard).orElse(server);
+        return StopOnLossGuard.fromEnvironment(System.getenv(), locks.leaderElections())
+                .map(server::withStopOnLossGuard)
+                .orElse(server);
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {

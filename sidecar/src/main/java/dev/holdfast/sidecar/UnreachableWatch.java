@@ -70,7 +70,8 @@ final class UnreachableWatch {
      * because the engine's callbacks must not wait for monitors.
      */
     private void readMarks(Consumer<Optional<Set<String>>> onRead) {
-        unreachableMarks.enlist("", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
+        unreachableMarks.enlist(
+                "", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 
     private synchronized void applyMarks(Set<String> markedLocks) {
@@ -100,6 +101,9 @@ final class UnreachableWatch {
     private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
         applyMarks(markedLocks.orElseGet(() -> Set.copyOf(apiResponseByMarkedLock.keySet())));
-        apiResponseByMarkedLock.keySet().forEach(lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());
+        apiResponseByMarkedLock
+                .keySet()
+                .forEach(
+                        lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());
     }
 }

@@ -34,7 +34,9 @@ final class WorkerReportLogger {
             String recoveryMessage = report.status() == WorkerReport.Status.UNUSED
                     ? "holdfast-run is done, and the application polls without a worker's id"
                     : "a worker polls again";
-            log.atInfo().addKeyValue("lock", lock).log(report.areAllWorkersGone() ? "all workers have ended or are silent" : recoveryMessage);
+            log.atInfo()
+                    .addKeyValue("lock", lock)
+                    .log(report.areAllWorkersGone() ? "all workers have ended or are silent" : recoveryMessage);
         }
     }
 }

@@ -44,7 +44,8 @@ class OrphanedKeysTest {
                     .acquire(new Key("k"), new Mutex.AcquireOptions(LEASE, LEASE, true), Caller.PLAIN)
                     .get();
             time.advance(ofSeconds(60));
-            OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
+            OrphanedKeys orphans =
+                    new OrphanedKeys(keyLeaseRegistry, Clock.fixed(Instant.ofEpochSecond(60), ZoneOffset.UTC));
             var run = new ContainerRestarts.PreviousRun(
                     Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));
 
@@ -53,7 +54,8 @@ class OrphanedKeysTest {
                             ? List.of(run, new ContainerRestarts.PreviousRun(Optional.empty(), Optional.empty()))
                             : List.of(run)));
 
-            await().during(ofMillis(200)).until(() -> keyLeaseRegistry.heldLeases().isEmpty() != isKept);
+            await().during(ofMillis(200))
+                    .until(() -> keyLeaseRegistry.heldLeases().isEmpty() != isKept);
             assertThat(orphans.count("orders")).isEqualTo(reported);
         }
     }

@@ -118,8 +118,10 @@ class ShardWorkSimulationTest {
         run.roundHangs = (_, _) -> false;
         run.start(2);
         run.nodes.advance(ofMinutes(1));
-        List<Integer> escaped =
-                run.arrivals.stream().map(ShardArrival::shard).filter(hung::contains).toList();
+        List<Integer> escaped = run.arrivals.stream()
+                .map(ShardArrival::shard)
+                .filter(hung::contains)
+                .toList();
         assertThat(escaped).hasSize(2);
         run.arrivals.clear();
         return escaped;

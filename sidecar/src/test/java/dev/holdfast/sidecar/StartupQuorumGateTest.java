@@ -21,7 +21,8 @@ class StartupQuorumGateTest {
             down.server(0).kill();
             Redlock reached = up.client("pod-a");
             List<Redlock> both = List.of(reached, down.client("pod-a"));
-            await().until(() -> startupQuorumGate.startupBlockReason(List.of(reached)).isEmpty());
+            await().until(() ->
+                    startupQuorumGate.startupBlockReason(List.of(reached)).isEmpty());
 
             time.advance(ofSeconds(14));
             assertThat(startupQuorumGate.startupBlockReason(both)).isPresent();

@@ -94,12 +94,17 @@ class UnreachableWatchTest {
         nodes.advance(LONG);
         assertThat(holder.isWorking()).isTrue();
 
-        assertThat(start("second", Sidecar.CURRENT, Application.WORKER).isWorking()).isTrue();
+        assertThat(start("second", Sidecar.CURRENT, Application.WORKER).isWorking())
+                .isTrue();
     }
 
     private SimulatedPod start(String name, Sidecar sidecar, Application application) {
         SimulatedPod pod = new SimulatedPod(nodes, name, LOCK, sidecar);
-        new UnreachableWatch(pod.engine.unreachableMarksRoster(), () -> response, pod.process, Map.of(LOCK.name(), pod.priority))
+        new UnreachableWatch(
+                        pod.engine.unreachableMarksRoster(),
+                        () -> response,
+                        pod.process,
+                        Map.of(LOCK.name(), pod.priority))
                 .start();
         pod.run(application);
         nodes.advance(Duration.ofSeconds(15));

@@ -13,9 +13,9 @@ import dev.holdfast.redlock.election.ElectionFault;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.pod.StartPolicy;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -106,7 +106,8 @@ final class SimulatedPod implements WorkerHost {
     }
 
     private void poll() {
-        var response = workerCoordinator.poll(new WorkerCoordinator.PollRequest("worker", tokens, tokens.isEmpty(), false));
+        var response =
+                workerCoordinator.poll(new WorkerCoordinator.PollRequest("worker", tokens, tokens.isEmpty(), false));
         tokens = Set.of();
         validUntil = 0;
         response.validityByTerm().forEach((term, validFor) -> {

@@ -107,7 +107,8 @@ final class SimulatedShardClient {
     }
 
     private void poll() {
-        ShardPollResponse shardPollResponse = pod.poll(tasks.values().stream().map(task -> task.token).collect(Collectors.toSet()));
+        ShardPollResponse shardPollResponse =
+                pod.poll(tasks.values().stream().map(task -> task.token).collect(Collectors.toSet()));
         pollAfter(shardPollResponse.pollAfter().toNanos());
         boolean hasOtherCount = tasks.values().stream().anyMatch(task -> task.of != shardPollResponse.of());
         Map<Integer, Grant> grants = hasOtherCount ? Map.of() : shardPollResponse.grants();

@@ -7,9 +7,9 @@ import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.election.VirtualElection;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -47,7 +47,8 @@ final class SimulatedShardPod implements WorkerHost {
         this.process = new VirtualProcess(nodes);
         this.shards = VirtualElection.shards(nodes.client(name, Duration.ofMinutes(1), process), lock, count, process);
         this.served = new ServedShards(shards, _ -> {});
-        this.workerCoordinator = new WorkerCoordinator(WorkerCoordinator.LockKind.SHARDS, this, WorkerReport.History.NONE);
+        this.workerCoordinator =
+                new WorkerCoordinator(WorkerCoordinator.LockKind.SHARDS, this, WorkerReport.History.NONE);
         shards.forEachElection((election, _) -> election.observe(_ -> scheduleUpdateWithin(0)));
         served.start();
     }
@@ -55,7 +56,8 @@ final class SimulatedShardPod implements WorkerHost {
     /** Does what {@code ShardRoutes} does for a worker's poll. */
     ShardPollResponse poll(Set<Long> tokens) {
         shards.asked(workerCoordinator.acceptsShards());
-        WorkerCoordinator.PollResponse response = workerCoordinator.poll(new WorkerCoordinator.PollRequest(WORKER, tokens, true, false));
+        WorkerCoordinator.PollResponse response =
+                workerCoordinator.poll(new WorkerCoordinator.PollRequest(WORKER, tokens, true, false));
         Map<Integer, Grant> grants = new HashMap<>();
         List<Election> elections = shards.elections();
         for (int shard = 0; shard < elections.size(); shard++) {

@@ -56,8 +56,8 @@ record GapResults(Map<String, List<Run>> events) {
             int count = sorted.size();
             return count == 0 || count < runs.size()
                     ? Optional.empty()
-                    : Optional.of(
-                            new GapSummary((sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2, sorted.getLast()));
+                    : Optional.of(new GapSummary(
+                            (sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2, sorted.getLast()));
         }
     }
 

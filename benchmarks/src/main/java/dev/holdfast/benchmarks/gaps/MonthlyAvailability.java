@@ -71,8 +71,12 @@ record MonthlyAvailability(GapResults gaps, Map<Operation, Double> rates) {
      */
     GapSummary downtime() {
         return new GapSummary(
-                operations().mapToDouble(it -> rate(it) * downtimePerOperation(it).median()).sum(),
-                operations().mapToDouble(it -> rate(it) * downtimePerOperation(it).worst()).sum());
+                operations()
+                        .mapToDouble(it -> rate(it) * downtimePerOperation(it).median())
+                        .sum(),
+                operations()
+                        .mapToDouble(it -> rate(it) * downtimePerOperation(it).worst())
+                        .sum());
     }
 
     /** Markdown. Throws as {@link #downtime} does. */

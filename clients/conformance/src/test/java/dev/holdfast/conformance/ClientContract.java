@@ -45,8 +45,9 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
 
     @Test
     void nestedCallCanGetAnotherSlot() {
-        bed.run(each -> assertThat(
-                        each.a().call("key", "pairs", "nest", LONG_TIMEOUT, each.name()).await("stop", 2))
+        bed.run(each -> assertThat(each.a()
+                        .call("key", "pairs", "nest", LONG_TIMEOUT, each.name())
+                        .await("stop", 2))
                 .extracting(Entry::name)
                 .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1"));
     }
@@ -142,7 +143,9 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             if (hasWorkers()) {
                 // The first worker has fallen silent, so its own pod may have begun the next term.
                 List<Call> calls = List.of(second, rival.call());
-                Awaitility.await().atMost(LONG_TIMEOUT).until(() -> !Call.running(calls).isEmpty());
+                Awaitility.await()
+                        .atMost(LONG_TIMEOUT)
+                        .until(() -> !Call.running(calls).isEmpty());
                 assertThat(Call.running(calls).getFirst().number()).isGreaterThan(first.token());
                 assertThat(second.entries("stop")).isEmpty();
             } else {

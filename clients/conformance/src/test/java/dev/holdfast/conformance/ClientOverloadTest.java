@@ -151,7 +151,8 @@ class ClientOverloadTest extends Scenarios {
             try {
                 holder.cancel();
                 await().atMost(LONG_TIMEOUT).until(() -> waiters(each.lock("key")) == 0);
-                assertThat(each.inB("key", "return", LONG_TIMEOUT, "hot").result()).isEqualTo("ok");
+                assertThat(each.inB("key", "return", LONG_TIMEOUT, "hot").result())
+                        .isEqualTo("ok");
                 assertThat(expiredLeases(each.lock("key"))).isEqualTo(before + 1);
             } finally {
                 each.a().signal("CONT");

@@ -225,7 +225,8 @@ interface FaultlessContract {
         languages().run(each -> {
             Random random = new Random(22);
             for (int i = 1; i <= 300; i++) {
-                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG_TIMEOUT, each.name() + i);
+                Call call =
+                        each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG_TIMEOUT, each.name() + i);
                 LockSupport.parkNanos(random.nextLong(1L << random.nextInt(17, 25)));
                 assertThat(call.cancel().result()).isIn("ok", "cancelled");
                 if (i % 30 == 0) {

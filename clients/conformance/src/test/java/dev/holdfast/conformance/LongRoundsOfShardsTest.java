@@ -47,7 +47,8 @@ class LongRoundsOfShardsTest extends Scenarios {
             failing.await("start", 4 * SHARDS);
             failing.await("start", 6 * SHARDS);
 
-            List<String> warnings = await().atMost(LONG_TIMEOUT).until(() -> warnings(process), lines -> lines.size() >= 2);
+            List<String> warnings =
+                    await().atMost(LONG_TIMEOUT).until(() -> warnings(process), lines -> lines.size() >= 2);
             for (int i = 0; i < warnings.size(); i++) {
                 Matcher warning = WARNING.matcher(warnings.get(i));
                 assertThat(warnings.get(i)).contains(each.lock("hung"));
@@ -75,7 +76,8 @@ class LongRoundsOfShardsTest extends Scenarios {
             first.await("start", SHARDS);
 
             Call second = each.b().call("shards", lock, "hold", LONG_TIMEOUT);
-            await().atMost(LONG_TIMEOUT).until(() -> !leaving(each.urlOfA(), lock).isEmpty());
+            await().atMost(LONG_TIMEOUT)
+                    .until(() -> !leaving(each.urlOfA(), lock).isEmpty());
             long leavingAt = System.currentTimeMillis();
             process.signal("TERM");
 

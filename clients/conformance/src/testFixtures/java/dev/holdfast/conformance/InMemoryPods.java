@@ -25,7 +25,9 @@ final class InMemoryPods extends LanguageClients {
 
     @Override
     List<String> overlapsIn(List<List<Driver.Entry>> logs) {
-        return logs.stream().flatMap(log -> OverlapChecker.findOverlaps(log).stream()).toList();
+        return logs.stream()
+                .flatMap(log -> OverlapChecker.findOverlaps(log).stream())
+                .toList();
     }
 
     @Override

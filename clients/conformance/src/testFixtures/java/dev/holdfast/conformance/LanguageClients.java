@@ -52,7 +52,8 @@ abstract class LanguageClients implements AutoCloseable {
         Driver start(String url) throws IOException {
             Driver process = launcher.start(url);
             others.add(process);
-            assertThat(process.call("key", "lasting", "return", LONG_TIMEOUT, name).result())
+            assertThat(process.call("key", "lasting", "return", LONG_TIMEOUT, name)
+                            .result())
                     .isEqualTo("ok");
             return process;
         }
@@ -110,8 +111,10 @@ abstract class LanguageClients implements AutoCloseable {
                                 .result())
                         .isEqualTo("ok");
             }
-            assertThat(each.inA("key", "return", LONG_TIMEOUT, "first").result()).isEqualTo("ok");
-            assertThat(each.inB("key", "return", LONG_TIMEOUT, "first").result()).isEqualTo("ok");
+            assertThat(each.inA("key", "return", LONG_TIMEOUT, "first").result())
+                    .isEqualTo("ok");
+            assertThat(each.inB("key", "return", LONG_TIMEOUT, "first").result())
+                    .isEqualTo("ok");
         });
     }
 

@@ -24,7 +24,8 @@ final class Released {
                         Driver.CLIENTS_FOLDER,
                         "node/build; git archive %s go java node python | tar -x -C '%s'".formatted(commit, scratch))
                 .output();
-        CommandLine.bash(scratch, """
+        CommandLine.bash(
+                        scratch, """
                 ln -s '%s/node/node_modules' node/
                 touch -t 200001010000 node/package-lock.json # So the build takes today's compiler, and installs none.
                 node/build

@@ -131,7 +131,8 @@ abstract class Scenarios {
 
     /** Returns when the work has started in this process of pod a. */
     static Holder holder(Language each, Driver process, String kind, String behavior) {
-        Holder holder = new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG_TIMEOUT, kind, "second"));
+        Holder holder =
+                new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG_TIMEOUT, kind, "second"));
         if (kind.equals("leader")) {
             Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
                 handOver(each.urlOfB(), each.lock(kind));
@@ -152,7 +153,9 @@ abstract class Scenarios {
     }
 
     static List<Driver.Entry> awaitRunning(List<Call> calls, int count) {
-        return Awaitility.await().atMost(LONG_TIMEOUT).until(() -> Call.running(calls), running -> running.size() == count);
+        return Awaitility.await()
+                .atMost(LONG_TIMEOUT)
+                .until(() -> Call.running(calls), running -> running.size() == count);
     }
 
     static List<Holder> rivals(List<Holder> holders) {

@@ -32,7 +32,8 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
     /** Sends the request, or its next retry. */
     @Override
     public CompletableFuture<Response> get() {
-        lastAttempt = sender.apply(hasLastAttemptFailed() && !waitOptions.hasWaitFor() ? waitOptions.withoutWaiting() : waitOptions);
+        lastAttempt = sender.apply(
+                hasLastAttemptFailed() && !waitOptions.hasWaitFor() ? waitOptions.withoutWaiting() : waitOptions);
         return lastAttempt;
     }
 

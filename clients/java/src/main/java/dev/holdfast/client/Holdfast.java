@@ -164,17 +164,25 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean withKeys(String lock, Collection<String> keys, Duration wait, KeysWork<E> work)
             throws E, InterruptedException {
-        List<String> normalized = keys.stream().map(KeyNames::normalize).distinct().toList();
+        List<String> normalized =
+                keys.stream().map(KeyNames::normalize).distinct().toList();
         normalized.forEach(key -> rejectReentrantCall(lock, key));
         Optional<Lease> acquired = new KeyCall(
-                        this, sidecar, lock, lock + '/' + normalized, normalized, options -> sidecar.acquireAll(lock, normalized, options))
+                        this,
+                        sidecar,
+                        lock,
+                        lock + '/' + normalized,
+                        normalized,
+                        options -> sidecar.acquireAll(lock, normalized, options))
                 .acquireAll(wait);
         if (acquired.isEmpty()) {
             return false;
         }
         try (Lease all = acquired.get()) {
             Map<String, Lease> leases = new LinkedHashMap<>();
-            keys.forEach(key -> leases.put(key, all.newSingleKeyLease(KeyNames.normalize(key), KeyNames.fenceName(lock, KeyNames.normalize(key)))));
+            keys.forEach(key -> leases.put(
+                    key,
+                    all.newSingleKeyLease(KeyNames.normalize(key), KeyNames.fenceName(lock, KeyNames.normalize(key)))));
             all.run(held -> work.run(leases));
         }
         return true;
@@ -367,7 +375,8 @@ public final class Holdfast implements AutoCloseable {
     /**
      * Retries a request until the sidecar responds, without a time limit. It logs a warning about every ten seconds.
      */
-    TimedResponse sendUntilResponse(String lock, Supplier<CompletableFuture<Response>> request) throws InterruptedException {
+    TimedResponse sendUntilResponse(String lock, Supplier<CompletableFuture<Response>> request)
+            throws InterruptedException {
         while (true) {
             try {
                 return sendWithRetries(lock, request);
@@ -381,7 +390,8 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** Retries a request until the sidecar responds, for ten seconds at most. */
-    TimedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request) throws InterruptedException {
+    TimedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request)
+            throws InterruptedException {
         return sendWithRetries(lock, request, DEFAULT_RETRY_TIMEOUT, () -> RETRY_DELAY, CompletableFuture::get);
     }
 

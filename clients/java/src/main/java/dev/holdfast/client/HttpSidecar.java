@@ -2,10 +2,10 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.JsonReader.Value;
 import dev.holdfast.client.Sidecar.Response;
-import dev.holdfast.client.Sidecar.Response.LeaseEnded;
-import dev.holdfast.client.Sidecar.Response.Held;
-import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.Response.AssignedShard;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.LeaseEnded;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
@@ -142,13 +142,22 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
-        return acquire(lock, newPostRequest(lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire", "{" + waitFieldsJson(waitOptions) + "}"), waitOptions);
+        return acquire(
+                lock,
+                newPostRequest(
+                        lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire",
+                        "{" + waitFieldsJson(waitOptions) + "}"),
+                waitOptions);
     }
 
     @Override
     public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
         String list = keys.stream().map(HttpSidecar::toJsonString).collect(Collectors.joining(","));
-        return acquire(lock, newPostRequest(lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitFieldsJson(waitOptions) + "}"), waitOptions);
+        return acquire(
+                lock,
+                newPostRequest(
+                        lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitFieldsJson(waitOptions) + "}"),
+                waitOptions);
     }
 
     private static String waitFieldsJson(WaitOptions waitOptions) {
@@ -161,11 +170,13 @@ final class HttpSidecar implements Sidecar {
     private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
         // After a holder has crashed, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
         // shorter.
-        Duration waiting = (waitOptions.hasWaitFor() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait()).plus(MAX_LEASE_OR_LOCK_DELAY);
+        Duration waiting = (waitOptions.hasWaitFor() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait())
+                .plus(MAX_LEASE_OR_LOCK_DELAY);
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
-            case 400 -> waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
+            case 400 ->
+                waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
@@ -247,11 +258,12 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> inspectLease(Held held) {
-        return sendAsync(newRequest("/v1/leases/" + held.leaseId()).timeout(REQUEST_TIMEOUT), (status, body) -> switch (status) {
-            case 200 -> parseHeld(body);
-            case 404, 410 -> parseLeaseEnded(body);
-            default -> null;
-        });
+        return sendAsync(
+                newRequest("/v1/leases/" + held.leaseId()).timeout(REQUEST_TIMEOUT), (status, body) -> switch (status) {
+                    case 200 -> parseHeld(body);
+                    case 404, 410 -> parseLeaseEnded(body);
+                    default -> null;
+                });
     }
 
     @Override
@@ -263,7 +275,9 @@ final class HttpSidecar implements Sidecar {
             String query = keepFor.isZero() ? "" : "?keepFor=" + keepFor.toMillis() + "ms";
             request = newRequest("/v1/leases/" + held.leaseId() + query).DELETE();
         }
-        return sendAsync(request.timeout(REQUEST_TIMEOUT), (status, body) -> status < 300 ? new NotHeld("released", false) : null);
+        return sendAsync(
+                request.timeout(REQUEST_TIMEOUT),
+                (status, body) -> status < 300 ? new NotHeld("released", false) : null);
     }
 
     @Override
@@ -277,7 +291,8 @@ final class HttpSidecar implements Sidecar {
     public Runnable startCampaign(String lock, Runnable onChange) {
         WorkerState own = Objects.requireNonNull(worker);
         PollBatcher joined = rootSidecar.joinPollBatcher(lock, own);
-        SidecarEventStream dedicatedStream = newEventStream(lockPath(lock), () -> !joined.isBatching(), data -> onChange.run());
+        SidecarEventStream dedicatedStream =
+                newEventStream(lockPath(lock), () -> !joined.isBatching(), data -> onChange.run());
         campaign = new Campaign(own, joined, dedicatedStream);
         return () -> {
             dedicatedStream.close();
@@ -306,7 +321,9 @@ final class HttpSidecar implements Sidecar {
 
         @Override
         public CompletableFuture<Value> sendBatch(String json) {
-            return sendAsync(newPostRequest(path + "/polls", json).timeout(REQUEST_TIMEOUT), (status, body) -> status == 200 ? body : null);
+            return sendAsync(
+                    newPostRequest(path + "/polls", json).timeout(REQUEST_TIMEOUT),
+                    (status, body) -> status == 200 ? body : null);
         }
     }
 
@@ -320,20 +337,23 @@ final class HttpSidecar implements Sidecar {
      */
     @Override
     public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
-        return sendAsync(newRequest(lockPath(lock) + (wantsMore ? "" : "?more=false")).timeout(REQUEST_TIMEOUT), (status, body) -> {
-            String mode = body.text("mode");
-            if (status == 200 && mode.equals("Shards")) {
-                updateWorkerFromPoll(lock, body);
-                return parseShardAssignment(body);
-            }
-            // The lock has another mode. A lock without shards rejects the query parameter "more" with 400.
-            if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
-                throw new HoldfastException(
-                        lock + " has no shards; name a DistributedLock with mode: Shards, or call leader or withKey",
-                        null);
-            }
-            return null;
-        });
+        return sendAsync(
+                newRequest(lockPath(lock) + (wantsMore ? "" : "?more=false")).timeout(REQUEST_TIMEOUT),
+                (status, body) -> {
+                    String mode = body.text("mode");
+                    if (status == 200 && mode.equals("Shards")) {
+                        updateWorkerFromPoll(lock, body);
+                        return parseShardAssignment(body);
+                    }
+                    // The lock has another mode. A lock without shards rejects the query parameter "more" with 400.
+                    if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
+                        throw new HoldfastException(
+                                lock
+                                        + " has no shards; name a DistributedLock with mode: Shards, or call leader or withKey",
+                                null);
+                    }
+                    return null;
+                });
     }
 
     @Override
@@ -372,7 +392,8 @@ final class HttpSidecar implements Sidecar {
         HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path));
         if (worker != null) {
             request.header("Holdfast-Worker", worker.id());
-            String tokens = worker.openFencingTokens().stream().map(String::valueOf).collect(Collectors.joining(","));
+            String tokens =
+                    worker.openFencingTokens().stream().map(String::valueOf).collect(Collectors.joining(","));
             if (!tokens.isEmpty()) {
                 request.header("Holdfast-Tokens", tokens);
             }
@@ -415,7 +436,8 @@ final class HttpSidecar implements Sidecar {
      *
      * @param onLateResponse receives a response that arrives after the result was cancelled or has failed
      */
-    private <T> CompletableFuture<T> sendAsync(HttpRequest.Builder request, ResponseParser<T> responseParser, Consumer<T> onLateResponse) {
+    private <T> CompletableFuture<T> sendAsync(
+            HttpRequest.Builder request, ResponseParser<T> responseParser, Consumer<T> onLateResponse) {
         CompletableFuture<T> result = new CompletableFuture<>();
         // Parses the response on the HTTP client's own thread. Callbacks on the future of sendAsync would run in the
         // common pool, which the application may keep busy for longer than a lease.

@@ -36,7 +36,8 @@ final class InMemoryLock {
     private long expiresAtNanos;
     private long handOverDeadlineNanos;
 
-    private record Waiter(String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> answer) {}
+    private record Waiter(
+            String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> answer) {}
 
     /**
      * Queues a caller, and returns its grant, or its refusal after the wait.
@@ -49,7 +50,9 @@ final class InMemoryLock {
         grantToNextWaiter();
         NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
         // Without a wait, a real sidecar refuses at the holder's next renewal, within a third of the lease.
-        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_VANISHED) && !isKeptAfterRelease() ? LEASE_DURATION.dividedBy(3) : waitOptions.maxWait();
+        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_VANISHED) && !isKeptAfterRelease()
+                ? LEASE_DURATION.dividedBy(3)
+                : waitOptions.maxWait();
         if (maxWait.isZero()) {
             answer.complete(refusal);
         }
@@ -101,10 +104,17 @@ final class InMemoryLock {
             return new NotHeld("it was released", false);
         }
         long nowNanos = System.nanoTime();
-        long validFor = current.isHandingOver() ? Math.min(LEASE_DURATION.toNanos(), handOverDeadlineNanos - nowNanos) : LEASE_DURATION.toNanos();
+        long validFor = current.isHandingOver()
+                ? Math.min(LEASE_DURATION.toNanos(), handOverDeadlineNanos - nowNanos)
+                : LEASE_DURATION.toNanos();
         expiresAtNanos = nowNanos + validFor;
         return new Held(
-                grant.leaseId(), grant.fencingToken(), 0, Duration.ZERO, Duration.ofNanos(validFor), current.isHandingOver());
+                grant.leaseId(),
+                grant.fencingToken(),
+                0,
+                Duration.ZERO,
+                Duration.ofNanos(validFor),
+                current.isHandingOver());
     }
 
     synchronized void release(Held grant, Duration keepFor) {
@@ -133,7 +143,8 @@ final class InMemoryLock {
                 handOverDeadlineNanos = currentGrant.leaseId().isEmpty()
                         ? System.nanoTime() + WorkerState.DEFAULT_HAND_OVER_TIMEOUT.toNanos()
                         : expiresAtNanos;
-                currentGrant = new Held(currentGrant.leaseId(), currentGrant.fencingToken(), 0, Duration.ZERO, LEASE_DURATION, true);
+                currentGrant = new Held(
+                        currentGrant.leaseId(), currentGrant.fencingToken(), 0, Duration.ZERO, LEASE_DURATION, true);
             }
         }
         handOverListener.run();

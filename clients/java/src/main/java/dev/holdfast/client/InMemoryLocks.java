@@ -115,7 +115,8 @@ public final class InMemoryLocks {
                         "the request names " + keys.size() + " keys; allowed: 1 to " + MAX_KEYS_PER_CALL, null);
             }
             CompletableFuture<Response> all = new CompletableFuture<>();
-            acquireRemainingKeys(lock, keys.stream().sorted().toList(), new HashMap<>(), waitOptions, System.nanoTime(), all);
+            acquireRemainingKeys(
+                    lock, keys.stream().sorted().toList(), new HashMap<>(), waitOptions, System.nanoTime(), all);
             return all;
         }
 
@@ -128,12 +129,13 @@ public final class InMemoryLocks {
                 CompletableFuture<Response> all) {
             Duration waited = Duration.ofNanos(System.nanoTime() - startedAtNanos);
             if (tokens.size() == keys.size()) {
-                all.complete(new Held(waitOptions.requestId(), 0, 0, waited, LEASE_DURATION, false, false, tokens, Duration.ZERO));
+                all.complete(new Held(
+                        waitOptions.requestId(), 0, 0, waited, LEASE_DURATION, false, false, tokens, Duration.ZERO));
                 return;
             }
             String key = keys.get(tokens.size());
-            CompletableFuture<Response> next =
-                    lockFor(lock, key).acquire(key, WaitOptions.atMost(waitOptions.maxWait().minus(waited)));
+            CompletableFuture<Response> next = lockFor(lock, key)
+                    .acquire(key, WaitOptions.atMost(waitOptions.maxWait().minus(waited)));
             all.whenComplete((response, failure) -> {
                 if (!(response instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
                     release(lock, held, Duration.ZERO);
@@ -176,7 +178,8 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Response> renew(String lock, Held held) {
-            Held first = splitByKey(held).get(0); // The first key stands for all, because a lock's keys hand over together.
+            Held first =
+                    splitByKey(held).get(0); // The first key stands for all, because a lock's keys hand over together.
             Response response = lockFor(lock, first.leaseId()).renew(first);
             return CompletableFuture.completedFuture(
                     response instanceof Held renewed

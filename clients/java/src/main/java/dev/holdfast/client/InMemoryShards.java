@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.AssignedShard;
+import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import java.math.BigInteger;
 import java.time.Duration;
@@ -81,18 +81,25 @@ final class InMemoryShards {
      * progress, starts to hand over one shard of the pod with the most. Then notifies all pods.
      */
     private void rebalance() {
-        Comparator<Sidecar> byLoad = Comparator.comparingInt(pod -> shardsStayingWith(pod).size());
-        List<Sidecar> acceptingPods =
-                listenersByPod.keySet().stream().filter(pod -> !podsAtCapacity.contains(pod)).toList();
+        Comparator<Sidecar> byLoad =
+                Comparator.comparingInt(pod -> shardsStayingWith(pod).size());
+        List<Sidecar> acceptingPods = listenersByPod.keySet().stream()
+                .filter(pod -> !podsAtCapacity.contains(pod))
+                .toList();
         if (!acceptingPods.isEmpty()) {
             for (int shard = 0; shard < shardCount; shard++) {
                 if (!ownersByShard.containsKey(shard)) {
-                    ownersByShard.put(shard, new Owner(acceptingPods.stream().min(byLoad).orElseThrow(), ++lastFencingToken, false));
+                    ownersByShard.put(
+                            shard,
+                            new Owner(acceptingPods.stream().min(byLoad).orElseThrow(), ++lastFencingToken, false));
                 }
             }
-            List<Integer> most = shardsStayingWith(listenersByPod.keySet().stream().max(byLoad).orElseThrow());
-            List<Integer> fewest = shardsStayingWith(acceptingPods.stream().min(byLoad).orElseThrow());
-            if (most.size() - fewest.size() > 1 && ownersByShard.values().stream().noneMatch(Owner::isLeaving)) {
+            List<Integer> most = shardsStayingWith(
+                    listenersByPod.keySet().stream().max(byLoad).orElseThrow());
+            List<Integer> fewest =
+                    shardsStayingWith(acceptingPods.stream().min(byLoad).orElseThrow());
+            if (most.size() - fewest.size() > 1
+                    && ownersByShard.values().stream().noneMatch(Owner::isLeaving)) {
                 ownersByShard.computeIfPresent(most.get(most.size() - 1), (shard, owner) -> owner.asLeaving());
             }
         }
@@ -111,7 +118,8 @@ final class InMemoryShards {
         Map<Integer, AssignedShard> shards = new TreeMap<>();
         ownersByShard.forEach((shard, owner) -> {
             if (owner.pod().equals(pod)) {
-                Held held = new Held("", owner.token(), shard, Duration.ZERO, InMemoryLocks.LEASE_DURATION, owner.isLeaving());
+                Held held = new Held(
+                        "", owner.token(), shard, Duration.ZERO, InMemoryLocks.LEASE_DURATION, owner.isLeaving());
                 String range = "'" + hashRangeStart(shard) + "', '" + hashRangeStart(shard + 1) + "'";
                 shards.put(shard, new AssignedShard(held, "shardRange(object.metadata.uid, " + range + ")"));
             }

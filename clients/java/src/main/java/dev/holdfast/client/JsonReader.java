@@ -71,7 +71,9 @@ final class JsonReader {
         String string = tokenMatcher.group(1);
         if (string != null) {
             return new Value(
-                    string.indexOf('\\') < 0 ? string : ESCAPE_PATTERN.matcher(string).replaceAll(JsonReader::unescape),
+                    string.indexOf('\\') < 0
+                            ? string
+                            : ESCAPE_PATTERN.matcher(string).replaceAll(JsonReader::unescape),
                     List.of(),
                     Map.of());
         }

@@ -92,7 +92,12 @@ final class KeyCall {
 
     private Optional<Lease> acquire(QueueKind kind, Duration requestedWait) throws InterruptedException {
         maxWait = requestedWait.isNegative() ? Duration.ZERO : requestedWait;
-        return newQueuedCall().sendThroughQueues(kind, maxWait, () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(nextRequestWait())), false), this::acquireWithoutWaiting)
+        return newQueuedCall()
+                .sendThroughQueues(
+                        kind,
+                        maxWait,
+                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(nextRequestWait())), false),
+                        this::acquireWithoutWaiting)
                 .lease();
     }
 
@@ -105,7 +110,12 @@ final class KeyCall {
      * to have crashed.
      */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
-        return newQueuedCall().sendThroughQueues(QueueKind.WATCH_HOLDER, maxWait, () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.forVanishedHolder()), true), this::acquireWithoutWaiting)
+        return newQueuedCall()
+                .sendThroughQueues(
+                        QueueKind.WATCH_HOLDER,
+                        maxWait,
+                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.forVanishedHolder()), true),
+                        this::acquireWithoutWaiting)
                 .lease();
     }
 
@@ -114,7 +124,8 @@ final class KeyCall {
      * and the request is not repeated.
      */
     Result attemptUnlessRenewed() throws InterruptedException {
-        return newQueuedCall().sendThroughQueues(
+        return newQueuedCall()
+                .sendThroughQueues(
                         QueueKind.WATCH_HOLDER,
                         maxWait,
                         () -> toResult(sendNewRequest(WaitOptions.forVanishedHolder())),
@@ -127,7 +138,9 @@ final class KeyCall {
             TimedResponse reply = sendNewRequest(WaitOptions.forOverdueHolder());
             return reply.response() instanceof Response.UnsupportedWaitFor ? tryOnOlderSidecar() : reply;
         };
-        return newQueuedCall().sendWithoutQueueing(() -> acquireWithRetries(requestSender, true)).lease();
+        return newQueuedCall()
+                .sendWithoutQueueing(() -> acquireWithRetries(requestSender, true))
+                .lease();
     }
 
     private QueuedCall newQueuedCall() {
@@ -136,7 +149,9 @@ final class KeyCall {
 
     /** Returns how long after its start the call stops retrying. */
     private Duration retryTimeout() {
-        return hasHardTimeout || maxWait.compareTo(Holdfast.DEFAULT_RETRY_TIMEOUT) > 0 ? maxWait : Holdfast.DEFAULT_RETRY_TIMEOUT;
+        return hasHardTimeout || maxWait.compareTo(Holdfast.DEFAULT_RETRY_TIMEOUT) > 0
+                ? maxWait
+                : Holdfast.DEFAULT_RETRY_TIMEOUT;
     }
 
     Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException {
@@ -163,7 +178,8 @@ final class KeyCall {
         TimedResponse second = sendNewRequest(WaitOptions.forVanishedHolder());
         if (second.response() instanceof Held held
                 && clock.nanoTime() - first.sentAtNanos() < refused.retryAfter().toNanos()) {
-            holdfast.newRenewingLease(lock, leaseName, held, second.sentAtNanos()).close();
+            holdfast.newRenewingLease(lock, leaseName, held, second.sentAtNanos())
+                    .close();
             return first;
         }
         return second;
@@ -228,7 +244,8 @@ final class KeyCall {
      */
     private void releaseExpiredGrant(Held held) throws InterruptedException {
         try {
-            sidecar.release(lock, held, Duration.ZERO).get(EXPIRED_GRANT_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+            sidecar.release(lock, held, Duration.ZERO)
+                    .get(EXPIRED_GRANT_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             // The lease expires by itself.
         }
@@ -240,7 +257,8 @@ final class KeyCall {
             TimedResponse reply = sendWithRetries(request);
             return reply.response() instanceof Response.DuplicateRequest ? sendWithRetries(request) : reply;
         } catch (InterruptedException e) {
-            PodKeyLimiter.KeyReservation reservation = holdfast.podKeyLimiter.trackCancellation(QueuedCall.cappedKeyCount(keys));
+            PodKeyLimiter.KeyReservation reservation =
+                    holdfast.podKeyLimiter.trackCancellation(QueuedCall.cappedKeyCount(keys));
             request.cancelRequest(this::release).whenComplete((none, failure) -> reservation.free());
             throw e;
         }
@@ -259,11 +277,15 @@ final class KeyCall {
      * Waits for a response for as long as the sidecar responds to pings. A fixed timeout would not do, because after a
      * holder has crashed, the response may take minutes longer than the request's wait.
      */
-    private Response awaitWithLivenessChecks(CompletableFuture<Response> call) throws InterruptedException, ExecutionException {
+    private Response awaitWithLivenessChecks(CompletableFuture<Response> call)
+            throws InterruptedException, ExecutionException {
         Duration period = hasHardTimeout ? TIMED_CALL_PING_INTERVAL : PING_TIMEOUT;
         // With a timeout, the first ping is sent early enough to time out when the wait ends.
-        Duration timeWithoutPings = hasHardTimeout ? nextRequestWait().minus(TIMED_CALL_PING_TIMEOUT) : nextRequestWait();
-        for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period); !awaitCompletion(call, time); time = period) {
+        Duration timeWithoutPings =
+                hasHardTimeout ? nextRequestWait().minus(TIMED_CALL_PING_TIMEOUT) : nextRequestWait();
+        for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period);
+                !awaitCompletion(call, time);
+                time = period) {
             CompletableFuture<?> any =
                     CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
             if (!awaitCompletion(any, hasHardTimeout ? TIMED_CALL_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {

@@ -115,7 +115,8 @@ public final class Leader {
             // under the new work.
             boolean isTokenUsed = lastFencingToken == held.fencingToken();
             lastFencingToken = held.fencingToken();
-            try (Lease lease = holdfast.newLease(lock, held, reply.sentAtNanos(), any -> sidecar.release(lock, held, any))) {
+            try (Lease lease =
+                    holdfast.newLease(lock, held, reply.sentAtNanos(), any -> sidecar.release(lock, held, any))) {
                 return !isTokenUsed && !held.isHandingOver() && lease.isHeld() && runTerm(lease, held, work);
             }
         }
@@ -132,7 +133,8 @@ public final class Leader {
             long startedAtNanos = System.nanoTime();
             try {
                 lease.run(work, logger);
-                if (System.nanoTime() - startedAtNanos < MIN_EXPECTED_WORK_DURATION.toNanos() && !hasWarnedOfEarlyReturn) {
+                if (System.nanoTime() - startedAtNanos < MIN_EXPECTED_WORK_DURATION.toNanos()
+                        && !hasWarnedOfEarlyReturn) {
                     hasWarnedOfEarlyReturn = true;
                     LOG.log(
                             Level.WARNING,
@@ -170,7 +172,8 @@ public final class Leader {
             try {
                 worker.sleepUnlessWoken(lease.refreshInterval(worker.pollInterval()));
                 while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverForWork(worker))) {
-                    worker.sleepUnlessWoken(poll(lease, held) ? lease.refreshInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
+                    worker.sleepUnlessWoken(
+                            poll(lease, held) ? lease.refreshInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
                 }
             } catch (InterruptedException e) {
                 // The work has ended.

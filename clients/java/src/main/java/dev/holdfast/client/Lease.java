@@ -168,7 +168,9 @@ public final class Lease implements AutoCloseable {
     }
 
     boolean isKeyHeldByCurrentThread() {
-        return acquiringThread == Thread.currentThread() && !initialGrant.leaseId().isEmpty() && !stopReasonFuture.isDone();
+        return acquiringThread == Thread.currentThread()
+                && !initialGrant.leaseId().isEmpty()
+                && !stopReasonFuture.isDone();
     }
 
     /**
@@ -223,7 +225,9 @@ public final class Lease implements AutoCloseable {
 
     /** Returns whether the work may continue. */
     public boolean isHeld() {
-        return !isClosed.get() && !stopReasonFuture.isDone() && !timeUntilWorkMustStop().isNegative();
+        return !isClosed.get()
+                && !stopReasonFuture.isDone()
+                && !timeUntilWorkMustStop().isNegative();
     }
 
     /**
@@ -349,7 +353,8 @@ public final class Lease implements AutoCloseable {
                 releaser.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
                 return true;
             } catch (CompletionException e) {
-                if (!(e.getCause() instanceof IOException) || System.nanoTime() - startedAtNanos > Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
+                if (!(e.getCause() instanceof IOException)
+                        || System.nanoTime() - startedAtNanos > Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
                     LOG.log(
                             Level.DEBUG,
                             () -> name + " could not be released, so it stays held until its lease expires",
@@ -426,8 +431,8 @@ public final class Lease implements AutoCloseable {
                 if (interruptSource == InterruptSource.NOBODY) {
                     boolean isFromApplication = thread.isInterrupted()
                             && openLeases.stream()
-                                    .noneMatch(
-                                            other -> other.workThread == thread && other.interruptSource == InterruptSource.CLIENT);
+                                    .noneMatch(other -> other.workThread == thread
+                                            && other.interruptSource == InterruptSource.CLIENT);
                     interruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
                 }
                 thread.interrupt();
@@ -538,8 +543,11 @@ public final class Lease implements AutoCloseable {
     private void renewAndReschedule(Supplier<CompletableFuture<Response>> request) {
         if (isHeld() || (isClientClosed && workThread != null && isHandingOver())) {
             renew(request)
-                    .whenComplete((response, failure) -> nextRenewal =
-                            schedule(failure == null ? refreshInterval() : refreshInterval().dividedBy(10), () -> renewAndReschedule(request)));
+                    .whenComplete((response, failure) -> nextRenewal = schedule(
+                            failure == null
+                                    ? refreshInterval()
+                                    : refreshInterval().dividedBy(10),
+                            () -> renewAndReschedule(request)));
         }
     }
 
@@ -591,8 +599,9 @@ public final class Lease implements AutoCloseable {
      * @param pollAfter the interval that the sidecar has requested; zero for a key, or if an older sidecar reports none
      */
     Duration refreshInterval(Duration pollAfter) {
-        long usual =
-                pollAfter.isZero() ? longestValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3) : pollAfter.toNanos();
+        long usual = pollAfter.isZero()
+                ? longestValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
+                : pollAfter.toNanos();
         // Renew earlier after a slow response, which has already used up a part of its validity.
         return Duration.ofNanos(Math.min(usual, Math.max(timeUntilWorkMustStop().toNanos() / 2, usual / 10)));
     }

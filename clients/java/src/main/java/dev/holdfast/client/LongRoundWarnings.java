@@ -40,7 +40,8 @@ final class LongRoundWarnings {
         if (now - nextWarningAtNanos > MAX_WARNING_INTERVAL_NANOS) {
             warningIntervalNanos = 0; // No round was overdue for a while, so reset the backoff.
         }
-        warningIntervalNanos = Math.min(Math.max(2 * warningIntervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
+        warningIntervalNanos =
+                Math.min(Math.max(2 * warningIntervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
         nextWarningAtNanos = now + warningIntervalNanos;
         return Optional.of(describe(overdue, timeout));
     }

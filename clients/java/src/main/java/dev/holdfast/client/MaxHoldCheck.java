@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Response;
-import dev.holdfast.client.Sidecar.Response.LeaseEnded;
 import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.LeaseEnded;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -30,7 +30,8 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
      * @param onStillHeld gets the {@code nanoTime} of a query that found the lease held, and the remaining validity
      * @throws HoldfastException if the sidecar does not respond
      */
-    boolean wasLeaseEndedByMaxHold(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld) throws InterruptedException {
+    boolean wasLeaseEndedByMaxHold(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld)
+            throws InterruptedException {
         int retries = 0;
         while (true) {
             long requestedNanos = System.nanoTime();

@@ -91,8 +91,8 @@ final class PodKeyLimiter {
     }
 
     static HoldfastException overloadError() {
-        String why = "the call has timed out behind other calls of this client; a pod holds or awaits at most " + MAX_POD_KEYS
-                + " keys at once";
+        String why = "the call has timed out behind other calls of this client; a pod holds or awaits at most "
+                + MAX_POD_KEYS + " keys at once";
         return new HoldfastException(why, new IOException(why));
     }
 
@@ -106,7 +106,8 @@ final class PodKeyLimiter {
     }
 
     private synchronized void enqueue(KeyReservation reservation, boolean hasPriority, boolean needsReservedKeys) {
-        (hasPriority || (needsReservedKeys && admittedOrWaitingKeys <= MAX_POD_KEYS) ? priorityWaiters : regularWaiters).add(reservation);
+        (hasPriority || (needsReservedKeys && admittedOrWaitingKeys <= MAX_POD_KEYS) ? priorityWaiters : regularWaiters)
+                .add(reservation);
         admitWaiters();
     }
 

@@ -130,7 +130,8 @@ final class PollBatcher {
     }
 
     private synchronized CompletableFuture<Optional<Value>> enqueue(String lock, WorkerState worker, String fields) {
-        String json = "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"' + fields + '}';
+        String json =
+                "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"' + fields + '}';
         PendingPoll poll = new PendingPoll(worker, json, new CompletableFuture<>());
         pendingPolls.add(poll);
         if (!isSending) {
@@ -155,7 +156,9 @@ final class PollBatcher {
     private void sendPendingPolls() {
         List<PendingPoll> polls;
         synchronized (this) {
-            polls = pendingPolls.stream().filter(poll -> !poll.response.isDone()).toList();
+            polls = pendingPolls.stream()
+                    .filter(poll -> !poll.response.isDone())
+                    .toList();
             pendingPolls.clear();
             isSending = !polls.isEmpty() && !isClosed;
             if (!isSending) {

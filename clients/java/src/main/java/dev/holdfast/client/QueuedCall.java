@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.KeyQueues.TimedFailure;
 import dev.holdfast.client.KeyQueues.KeyQueue;
 import dev.holdfast.client.KeyQueues.QueueKind;
+import dev.holdfast.client.KeyQueues.TimedFailure;
 import dev.holdfast.client.KeyQueues.TimedRefusal;
 import java.io.IOException;
 import java.time.Duration;
@@ -59,7 +59,8 @@ final class QueuedCall {
     private static final int MAX_KEYS_PER_CALL = 16;
 
     /** A final attempt may share the refusal of a request that was sent at most this long before its own wait ended. */
-    private static final long MAX_SHARED_REFUSAL_AGE_NANOS = Duration.ofMillis(100).toNanos();
+    private static final long MAX_SHARED_REFUSAL_AGE_NANOS =
+            Duration.ofMillis(100).toNanos();
 
     /** A probe or a final attempt waits at least this long for its permit, even after the call's timeout. */
     private static final Duration MIN_PERMIT_TIMEOUT = Duration.ofSeconds(1);
@@ -118,13 +119,18 @@ final class QueuedCall {
      * @param attempt sends the waiting request
      * @param nonWaitingAttempt sends a non-waiting request, and does not repeat it after a refusal
      */
-    Result sendThroughQueues(QueueKind kind, Duration wait, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt) throws InterruptedException {
+    Result sendThroughQueues(QueueKind kind, Duration wait, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt)
+            throws InterruptedException {
         // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any
         // call for these keys.
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
             AcquireAttempt waiting = () -> sendWithProbe(attempt, nonWaitingAttempt, false);
-            Result result = kind == QueueKind.WATCH_HOLDER ? sendUnlessAlreadyRefused(waiting) : acquirePermitsAndSend(kind, keys, wait, waiting);
-            return result != null ? result : makeFinalAttempt(finalQueue, () -> sendWithProbe(nonWaitingAttempt, nonWaitingAttempt, true));
+            Result result = kind == QueueKind.WATCH_HOLDER
+                    ? sendUnlessAlreadyRefused(waiting)
+                    : acquirePermitsAndSend(kind, keys, wait, waiting);
+            return result != null
+                    ? result
+                    : makeFinalAttempt(finalQueue, () -> sendWithProbe(nonWaitingAttempt, nonWaitingAttempt, true));
         }
     }
 
@@ -135,7 +141,8 @@ final class QueuedCall {
      *
      * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */
-    private Result sendWithProbe(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt) throws InterruptedException {
+    private Result sendWithProbe(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
+            throws InterruptedException {
         try {
             if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || holdsOtherKey) {
                 return attempt.send();
@@ -172,7 +179,8 @@ final class QueuedCall {
      * Takes a permit from the queue of each key in {@code remainingKeys}, and then sends the call. Returns null if the wait ends
      * first.
      */
-    private @Nullable Result acquirePermitsAndSend(QueueKind kind, List<String> remainingKeys, Duration wait, AcquireAttempt attempt)
+    private @Nullable Result acquirePermitsAndSend(
+            QueueKind kind, List<String> remainingKeys, Duration wait, AcquireAttempt attempt)
             throws InterruptedException {
         if (remainingKeys.isEmpty()) {
             return reserveKeysAndSend(attempt, holdsOtherKey);
@@ -205,7 +213,8 @@ final class QueuedCall {
                 if (refusal != null && refusal.receivedAtNanos() - startedAtNanos >= 0) {
                     return null;
                 }
-                if (failure != null && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(timeout)) {
+                if (failure != null
+                        && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(timeout)) {
                     HoldfastException shared = failure.exception();
                     throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
                 }
@@ -225,7 +234,9 @@ final class QueuedCall {
         acquirePermitOrThrow(finalQueue);
         try {
             TimedRefusal refusal = finalQueue.lastRefusal;
-            if (refusal != null && refusal.sentAtNanos() - startedAtNanos >= 0 && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_SHARED_REFUSAL_AGE_NANOS) {
+            if (refusal != null
+                    && refusal.sentAtNanos() - startedAtNanos >= 0
+                    && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_SHARED_REFUSAL_AGE_NANOS) {
                 return new Result(Optional.empty(), refusal);
             }
             return sendAndRecordOutcome(attempt, finalQueue);
@@ -254,8 +265,8 @@ final class QueuedCall {
      * Reserves the call's keys within the pod limit, and sends it. A granted lease keeps the reservation until it ends.
      */
     private Result reserveKeysAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
-        PodKeyLimiter.KeyReservation reservation =
-                podKeyLimiter.reserveKeys(cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(timeout), Holdfast.RETRY_DELAY.toNanos()));
+        PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveKeys(
+                cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(timeout), Holdfast.RETRY_DELAY.toNanos()));
         Optional<Lease> lease = Optional.empty();
         try {
             Result result = attempt.send();

@@ -18,7 +18,9 @@ final class ShardBackoff {
     private long lastFailureAtNanos;
 
     void recordFailure(long now) {
-        delayNanos = delayNanos == 0 || now - lastFailureAtNanos > RESET_AFTER_NANOS ? INITIAL_DELAY_NANOS : Math.min(2 * delayNanos, MAX_DELAY_NANOS);
+        delayNanos = delayNanos == 0 || now - lastFailureAtNanos > RESET_AFTER_NANOS
+                ? INITIAL_DELAY_NANOS
+                : Math.min(2 * delayNanos, MAX_DELAY_NANOS);
         lastFailureAtNanos = now;
     }
 

@@ -44,7 +44,12 @@ final class ShardThreadManager {
      *
      * @param latestThreadsByShard is shared with later calls, which must not run work under a fencing token that was already used
      */
-    ShardThreadManager(String lock, Holdfast holdfast, Sidecar sidecar, WorkerState workerState, Map<Integer, ShardThread> latestThreadsByShard) {
+    ShardThreadManager(
+            String lock,
+            Holdfast holdfast,
+            Sidecar sidecar,
+            WorkerState workerState,
+            Map<Integer, ShardThread> latestThreadsByShard) {
         this.lock = lock;
         this.holdfast = holdfast;
         this.sidecar = sidecar;
@@ -60,7 +65,12 @@ final class ShardThreadManager {
      * @param beforeResigning runs on a shard's thread, after its work
      * @param pollAgain triggers a poll when old work has ended that kept a new shard from starting
      */
-    void applyAssignment(ShardAssignment shardAssignment, long sentAtNanos, ShardWork work, Runnable beforeResigning, Runnable pollAgain) {
+    void applyAssignment(
+            ShardAssignment shardAssignment,
+            long sentAtNanos,
+            ShardWork work,
+            Runnable beforeResigning,
+            Runnable pollAgain) {
         updateRunningShards(shardAssignment, sentAtNanos);
         shardAssignment.shards().forEach((number, assignedShard) -> {
             // If the shard count has changed, any old shard may overlap this one, so all of them must end first.
@@ -88,7 +98,8 @@ final class ShardThreadManager {
     /** Extends or stops the running work, and warns of rounds that take too long. */
     void updateRunningShards(ShardAssignment shardAssignment, long sentAtNanos) {
         for (ShardThread worker : runningThreads()) {
-            AssignedShard assignedShard = shardAssignment.shards().get(worker.shard().number());
+            AssignedShard assignedShard =
+                    shardAssignment.shards().get(worker.shard().number());
             if (assignedShard != null && worker.shard().of() == shardAssignment.shardCount()) {
                 worker.lease().applyResponse(assignedShard.held(), sentAtNanos);
             } else {
@@ -103,7 +114,9 @@ final class ShardThreadManager {
         Map<Integer, Duration> ages = new HashMap<>();
         latestThreadsByShard.forEach((number, worker) ->
                 worker.roundStartNanos().ifPresent(start -> ages.put(number, Duration.ofNanos(now - start))));
-        longRoundWarnings.warningIfDue(ages, workerState.handOverTimeout(), now).ifPresent(warning -> LOG.log(Level.WARNING, warning));
+        longRoundWarnings
+                .warningIfDue(ages, workerState.handOverTimeout(), now)
+                .ifPresent(warning -> LOG.log(Level.WARNING, warning));
     }
 
     /**
@@ -119,11 +132,13 @@ final class ShardThreadManager {
     }
 
     private ShardThread newShardThread(ShardAssignment shardAssignment, AssignedShard assignedShard, long sentAtNanos) {
-        Lease lease = holdfast.newLease(lock, assignedShard.held(), sentAtNanos, any -> sidecar.resignShard(lock, assignedShard.held()));
+        Lease lease = holdfast.newLease(
+                lock, assignedShard.held(), sentAtNanos, any -> sidecar.resignShard(lock, assignedShard.held()));
         workerState.addLease(lease);
         ShardThread previous = latestThreadsByShard.get(lease.slot());
         ShardBackoff backoff = previous == null ? new ShardBackoff() : previous.backoff();
-        ShardThread worker = new ShardThread(lock, lease, new Shard(lease, shardAssignment.shardCount(), assignedShard.selector()), backoff);
+        ShardThread worker = new ShardThread(
+                lock, lease, new Shard(lease, shardAssignment.shardCount(), assignedShard.selector()), backoff);
         latestThreadsByShard.put(lease.slot(), worker);
         return worker;
     }
@@ -148,12 +163,15 @@ final class ShardThreadManager {
 
     /** Completes with true when all work has ended and its shards are resigned. */
     CompletableFuture<Boolean> whenAllEnded() {
-        return CompletableFuture.allOf(
-                        latestThreadsByShard.values().stream().map(ShardThread::endedFuture).toArray(CompletableFuture[]::new))
+        return CompletableFuture.allOf(latestThreadsByShard.values().stream()
+                        .map(ShardThread::endedFuture)
+                        .toArray(CompletableFuture[]::new))
                 .thenApply(all -> true);
     }
 
     private List<ShardThread> runningThreads() {
-        return latestThreadsByShard.values().stream().filter(worker -> !worker.hasEnded()).toList();
+        return latestThreadsByShard.values().stream()
+                .filter(worker -> !worker.hasEnded())
+                .toList();
     }
 }

@@ -120,7 +120,8 @@ public final class ShardedLock {
         private final ShardWork work;
         private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = rootSidecar.forWorker(worker);
-        private final ShardThreadManager shardThreads = new ShardThreadManager(lock, holdfast, sidecar, worker, latestThreadsByShard);
+        private final ShardThreadManager shardThreads =
+                new ShardThreadManager(lock, holdfast, sidecar, worker, latestThreadsByShard);
         private final Runnable closeEventStream = sidecar.subscribeToLock(lock, worker::wake);
         private volatile boolean isShuttingDown;
         private boolean hasLeft;
@@ -135,19 +136,24 @@ public final class ShardedLock {
             try {
                 String reported = "";
                 while (true) {
-                    TimedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollShards(lock, acceptsMoreShards));
+                    TimedResponse reply =
+                            worker.poll(holdfast, lock, () -> sidecar.pollShards(lock, acceptsMoreShards));
                     ShardAssignment shardAssignment = (ShardAssignment) reply.response();
-                    if (!shardAssignment.unassignedReason().isEmpty() && !shardAssignment.unassignedReason().equals(reported)) {
+                    if (!shardAssignment.unassignedReason().isEmpty()
+                            && !shardAssignment.unassignedReason().equals(reported)) {
                         LOG.log(Level.WARNING, "{0}: {1}", lock, shardAssignment.unassignedReason());
                     }
                     reported = shardAssignment.unassignedReason();
-                    shardThreads.applyAssignment(shardAssignment, reply.sentAtNanos(), work, this::leaveIfShuttingDown, worker::wake);
+                    shardThreads.applyAssignment(
+                            shardAssignment, reply.sentAtNanos(), work, this::leaveIfShuttingDown, worker::wake);
                     worker.sleepUnlessWoken(shardThreads.nextPollDelay());
                 }
             } finally {
                 isShuttingDown = true;
                 shardThreads.stopAllWork();
-                leaveOnce().ifPresent(reply -> shardThreads.resignIdleShards((ShardAssignment) reply.response(), reply.sentAtNanos()));
+                leaveOnce()
+                        .ifPresent(reply ->
+                                shardThreads.resignIdleShards((ShardAssignment) reply.response(), reply.sentAtNanos()));
                 pollUntilAllWorkEnded();
                 closeEventStream.run(); // The sidecar takes the disconnect as proof that all work has ended.
             }
@@ -160,7 +166,8 @@ public final class ShardedLock {
         private void pollUntilAllWorkEnded() {
             Duration delay = Holdfast.RETRY_DELAY;
             while (!worker.isIdIgnoredBySidecar()
-                    && !shardThreads.whenAllEnded()
+                    && !shardThreads
+                            .whenAllEnded()
                             .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
                             .join()) {
                 Optional<TimedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
@@ -196,7 +203,8 @@ public final class ShardedLock {
                     closeEventStream.run();
                 }
                 // Try twice, because the sidecar may only have closed an idle connection.
-                leaveResponse = sendBestEffort(() -> sidecar.leaveShardedLock(lock)).or(() -> sendBestEffort(() -> sidecar.leaveShardedLock(lock)));
+                leaveResponse = sendBestEffort(() -> sidecar.leaveShardedLock(lock))
+                        .or(() -> sendBestEffort(() -> sidecar.leaveShardedLock(lock)));
             }
             return leaveResponse;
         }

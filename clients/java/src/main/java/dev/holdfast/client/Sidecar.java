@@ -228,7 +228,8 @@ interface Sidecar {
          *     them holds the key
          * @param retryAfter how long the current lease of the key's holder lasts if it is not renewed
          */
-        record NotHeld(String reason, boolean isKeptAfterRelease, boolean isContended, Duration retryAfter) implements Response {
+        record NotHeld(String reason, boolean isKeptAfterRelease, boolean isContended, Duration retryAfter)
+                implements Response {
 
             NotHeld(String reason, boolean isKeptAfterRelease) {
                 this(reason, isKeptAfterRelease, false, Duration.ZERO);
@@ -242,7 +243,8 @@ interface Sidecar {
          * @param shards by shard number, including those that are being handed over
          * @param unassignedReason the sidecar's explanation of why this pod gets no shards; usually empty
          */
-        record ShardAssignment(int shardCount, Map<Integer, AssignedShard> shards, String unassignedReason) implements Response {}
+        record ShardAssignment(int shardCount, Map<Integer, AssignedShard> shards, String unassignedReason)
+                implements Response {}
 
         /**
          * One shard that is assigned to this pod.

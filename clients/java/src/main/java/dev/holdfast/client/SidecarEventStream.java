@@ -25,7 +25,8 @@ final class SidecarEventStream implements Subscriber<String> {
     private boolean isStarted;
     private boolean isClosed;
 
-    SidecarEventStream(HttpClient client, HttpRequest request, BooleanSupplier shouldConnect, Consumer<String> onEvent) {
+    SidecarEventStream(
+            HttpClient client, HttpRequest request, BooleanSupplier shouldConnect, Consumer<String> onEvent) {
         this.client = client;
         this.request = request;
         this.shouldConnect = shouldConnect;

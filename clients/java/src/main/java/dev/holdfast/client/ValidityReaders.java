@@ -32,7 +32,9 @@ final class ValidityReaders {
      * @param deadline the lease's deadline, as a reading of {@link System#nanoTime}
      */
     synchronized long registerCurrentThread(long deadline) {
-        long granted = finalDeadlineNanos.isPresent() && finalDeadlineNanos.getAsLong() - deadline < 0 ? finalDeadlineNanos.getAsLong() : deadline;
+        long granted = finalDeadlineNanos.isPresent() && finalDeadlineNanos.getAsLong() - deadline < 0
+                ? finalDeadlineNanos.getAsLong()
+                : deadline;
         deadlinesByThread.put(Thread.currentThread(), granted);
         return granted;
     }

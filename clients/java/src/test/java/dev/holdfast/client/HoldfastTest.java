@@ -132,7 +132,8 @@ class HoldfastTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
-            CompletableFuture<Response> answer = new HttpSidecar(address).acquire("orders", "order-7", WaitOptions.atMost(LONG));
+            CompletableFuture<Response> answer =
+                    new HttpSidecar(address).acquire("orders", "order-7", WaitOptions.atMost(LONG));
             answer.completeExceptionally(new InterruptedException());
             isLate.complete(null);
 

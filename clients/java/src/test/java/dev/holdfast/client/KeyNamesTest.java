@@ -69,8 +69,11 @@ class KeyNamesTest {
         try (Holdfast client = new InMemoryLocks().pod()) {
             for (JsonObject vector : vectors("keys")) {
                 String key = vector.getString("key");
-                assertThat(vector.getString("name")).isEqualTo(KeyNames.normalize(key)).isEqualTo(new Key(key).text());
-                assertThat(KeyNames.fenceName("orders", KeyNames.normalize(key))).isEqualTo(vector.getString("fence"));
+                assertThat(vector.getString("name"))
+                        .isEqualTo(KeyNames.normalize(key))
+                        .isEqualTo(new Key(key).text());
+                assertThat(KeyNames.fenceName("orders", KeyNames.normalize(key)))
+                        .isEqualTo(vector.getString("fence"));
                 for (var shard : vector.getJsonObject("shards")) {
                     assertThat(new Shard(
                                             lease(client, "orders", (Integer) shard.getValue()),
@@ -89,7 +92,10 @@ class KeyNamesTest {
             for (JsonObject vector : vectors("fences")) {
                 String lock = vector.getString("lock");
                 String key = vector.getString("key");
-                assertThat(lease(client, key.isEmpty() ? lock : KeyNames.fenceName(lock, key), vector.getInteger("slot"))
+                assertThat(lease(
+                                        client,
+                                        key.isEmpty() ? lock : KeyNames.fenceName(lock, key),
+                                        vector.getInteger("slot"))
                                 .fence())
                         .isEqualTo(vector.getString("fence"));
             }

@@ -132,12 +132,15 @@ final class QueueScenario implements Sidecar {
 
     @Override
     public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
-        Call call = Objects.requireNonNull(
-                callsByRequestId.computeIfAbsent(waitOptions.requestId(), id -> callsByThread.get(Thread.currentThread())));
+        Call call = Objects.requireNonNull(callsByRequestId.computeIfAbsent(
+                waitOptions.requestId(), id -> callsByThread.get(Thread.currentThread())));
         String kind = switch (waitOptions.waitFor()) {
             case WaitOptions.WAIT_FOR_VANISHED -> "watch";
             case WaitOptions.WAIT_FOR_OVERDUE -> "try";
-            default -> waitOptions.isCancellation() ? "cancel" : "wait=" + waitOptions.maxWait().toMillis();
+            default ->
+                waitOptions.isCancellation()
+                        ? "cancel"
+                        : "wait=" + waitOptions.maxWait().toMillis();
         };
         events.add(call.name + " send " + kind);
         call.response = clock.newFuture();

@@ -17,7 +17,8 @@ record Fence(String lockName, long token, FenceTable table) {
      * The order in which transactions lock fence rows, to prevent deadlocks. It must be the same in all library
      * versions.
      */
-    static final Comparator<Fence> LOCK_ORDER = Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
+    static final Comparator<Fence> LOCK_ORDER =
+            Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
 
     /**
      * Returns the key of the PostgreSQL advisory lock that this holder's checked transactions take, so that the next

@@ -27,7 +27,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     private static final int MAX_LOCK_TIMEOUTS = 2;
 
     /** The SQLSTATE codes with which the supported databases report a missing table or schema. */
-    private static final Set<String> MISSING_TABLE_SQL_STATES = Set.of("42P01", "3F000", "42S02", "42S03", "42S04", "90079", "3D000");
+    private static final Set<String> MISSING_TABLE_SQL_STATES =
+            Set.of("42P01", "3F000", "42S02", "42S03", "42S04", "90079", "3D000");
 
     private static final String QUALIFY_TABLE_HINT =
             "name the table with its schema, as in new FencedDataSource(pool, \"public.fence\")";
@@ -98,7 +99,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
         String sql = hasRow
                 ? "UPDATE $table SET token = ? WHERE " + column.whereCondition() + " AND token < ?"
                 : "INSERT INTO $table (token, " + column.name() + ") VALUES (?, ?)";
-        try (PreparedStatement statement = connection.prepareStatement(fence.table().substituteInto(sql))) {
+        try (PreparedStatement statement =
+                connection.prepareStatement(fence.table().substituteInto(sql))) {
             statement.setLong(1, fence.token());
             statement.setString(2, rowKey(fence));
             if (hasRow) {
@@ -129,7 +131,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     void evictPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
         if (timeoutCount >= MAX_LOCK_TIMEOUTS) {
             throw new SQLTransientException(
-                    "the last holder of " + previous.lockName() + " has a transaction open; try again when it has ended,"
+                    "the last holder of " + previous.lockName()
+                            + " has a transaction open; try again when it has ended,"
                             + " and let the database end idle sessions",
                     sqlState(timeout),
                     timeout);
@@ -215,7 +218,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     private long readStoredToken(Fence fence, String clause) throws SQLException {
-        String sql = fence.table().substituteInto("SELECT token FROM $table WHERE " + column.whereCondition() + " " + clause);
+        String sql = fence.table()
+                .substituteInto("SELECT token FROM $table WHERE " + column.whereCondition() + " " + clause);
         try (PreparedStatement query = connection.prepareStatement(sql)) {
             query.setString(1, rowKey(fence));
             try (ResultSet rows = query.executeQuery()) {
@@ -241,7 +245,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
             return new StaleTokenException(fence);
         }
         return new SQLNonTransientException("this connection does not find token " + fence.token() + " of "
-                + fence.lockName() + " in the table " + fence.table().name() + ", where FencedDataSource.run has stored it."
+                + fence.lockName() + " in the table " + fence.table().name()
+                + ", where FencedDataSource.run has stored it."
                 + " If the row was deleted, or lost in a failover, call run again."
                 + " If this is a replica, read from the primary."
                 + (fence.table().isDefault() ? " If several schemas have such a table, " + QUALIFY_TABLE_HINT : ""));

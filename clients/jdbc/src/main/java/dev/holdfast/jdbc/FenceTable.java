@@ -15,7 +15,8 @@ record FenceTable(String name, boolean isDefault) {
 
     private static final Pattern IDENTIFIER =
             Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*+|\"[^\"`\\\\\\p{Cc}]++\"|`[^\"`\\\\\\p{Cc}]++`");
-    private static final Pattern QUALIFIED_NAME = Pattern.compile("(?:(?:" + IDENTIFIER + ")\\.){0,2}(?:" + IDENTIFIER + ")");
+    private static final Pattern QUALIFIED_NAME =
+            Pattern.compile("(?:(?:" + IDENTIFIER + ")\\.){0,2}(?:" + IDENTIFIER + ")");
 
     /** Parses a table name given by the application. It must be a valid identifier, because it is inserted into SQL. */
     static FenceTable parse(String name) {
@@ -28,7 +29,8 @@ record FenceTable(String name, boolean isDefault) {
 
     /** Returns the dot-separated parts of the name, such as schema and table, without quotes. */
     List<String> nameParts() {
-        return IDENTIFIER.matcher(name)
+        return IDENTIFIER
+                .matcher(name)
                 .results()
                 .map(part -> part.group().replaceAll("[\"`]", ""))
                 .toList();

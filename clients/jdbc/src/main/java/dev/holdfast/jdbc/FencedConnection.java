@@ -29,7 +29,8 @@ final class FencedConnection {
     private final HeldConnection heldConnection;
     private final Connection connectionProxy;
 
-    private FencedConnection(Connection connection, Supplier<List<Fence>> currentFences, HeldConnections heldConnections) {
+    private FencedConnection(
+            Connection connection, Supplier<List<Fence>> currentFences, HeldConnections heldConnections) {
         this.heldConnections = heldConnections;
         transactionGuard = new TransactionGuard(connection, currentFences);
         heldConnection = new HeldConnection(connection, transactionGuard);
@@ -38,7 +39,10 @@ final class FencedConnection {
 
     /** Wraps a connection, and registers it as held by the current thread. */
     static Connection of(
-            Connection connection, Supplier<List<Fence>> currentFences, HeldConnections heldConnections, boolean usesOtherCredentials) {
+            Connection connection,
+            Supplier<List<Fence>> currentFences,
+            HeldConnections heldConnections,
+            boolean usesOtherCredentials) {
         FencedConnection wrapper = new FencedConnection(connection, currentFences, heldConnections);
         if (usesOtherCredentials) {
             wrapper.heldConnection.markSessionAltered();
@@ -116,7 +120,8 @@ final class FencedConnection {
                     Statement statement = (Statement) Objects.requireNonNull(invokeTarget(method, arguments));
                     return newProxy(
                             method.getReturnType(),
-                            new StatementHandler(statement, sqlArgument(arguments).orElse("")));
+                            new StatementHandler(
+                                    statement, sqlArgument(arguments).orElse("")));
                 }
                 case "getMetaData" -> {
                     return newProxy(DatabaseMetaData.class, new ProxyHandler(connection.getMetaData()));
@@ -204,7 +209,8 @@ final class FencedConnection {
                 case "execute", "executeQuery", "executeUpdate", "executeLargeUpdate" -> {
                     String text = sqlArgument(arguments).orElse(preparedSql);
                     heldConnection.beforeSql(text);
-                    return transactionGuard.execute(statement, List.of(text), false, () -> invokeTarget(method, arguments));
+                    return transactionGuard.execute(
+                            statement, List.of(text), false, () -> invokeTarget(method, arguments));
                 }
                 default -> {}
             }

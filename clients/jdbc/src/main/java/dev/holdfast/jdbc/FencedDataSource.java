@@ -105,7 +105,8 @@ public final class FencedDataSource implements DataSource {
      * the work must change only rows that belong to this shard.
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
-        runGuarded(List.of(new PendingFence(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
+        runGuarded(
+                List.of(new PendingFence(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
     }
 
     /**
@@ -129,8 +130,9 @@ public final class FencedDataSource implements DataSource {
     /** Stores the tokens that do not guard this thread yet, runs the work, and then restores the outer fences. */
     private <E extends Exception> void runGuarded(List<PendingFence> requested, Work<E> work) throws E, SQLException {
         ThreadFences outer = currentThreadFences();
-        List<PendingFence> added =
-                requested.stream().filter(each -> !each.isContainedIn(outer.fences())).toList();
+        List<PendingFence> added = requested.stream()
+                .filter(each -> !each.isContainedIn(outer.fences()))
+                .toList();
         if (added.isEmpty()) {
             work.run();
             return;
@@ -221,7 +223,10 @@ public final class FencedDataSource implements DataSource {
     @Override
     public Connection getConnection(String username, String password) throws SQLException {
         return FencedConnection.of(
-                delegate.getConnection(username, password), this::currentFences, heldConnections, /* usesOtherCredentials= */ true);
+                delegate.getConnection(username, password),
+                this::currentFences,
+                heldConnections,
+                /* usesOtherCredentials= */ true);
     }
 
     @Override

@@ -33,14 +33,19 @@ final class HeldConnections {
     List<HeldConnection> forCurrentThreadIfSameDatabase() {
         List<HeldConnection> all = forCurrentThread();
         return all.size() < 2
-                        || all.stream().map(HeldConnection::databaseId).distinct().count() == 1
+                        || all.stream()
+                                        .map(HeldConnection::databaseId)
+                                        .distinct()
+                                        .count()
+                                == 1
                 ? all
                 : List.of();
     }
 
     /** Removes the connections that this thread no longer holds, and returns the remaining ones. */
     List<WeakReference<HeldConnection>> prune() {
-        List<WeakReference<HeldConnection>> open = Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);
+        List<WeakReference<HeldConnection>> open =
+                Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);
         open.removeIf(reference -> {
             HeldConnection connection = reference.get();
             return connection == null || !connection.isHeldByOwnerThread();

@@ -19,7 +19,8 @@ import java.util.regex.Pattern;
 final class MySqlSession extends FenceSession {
 
     /** The lock name column. It is binary, because the default collations treat the keys "a" and "A" as equal. */
-    private static final LockNameColumn LOCK_NAME_COLUMN = new LockNameColumn("`lock`", "VARBINARY(255)", "`lock` = CAST(? AS BINARY)", 255);
+    private static final LockNameColumn LOCK_NAME_COLUMN =
+            new LockNameColumn("`lock`", "VARBINARY(255)", "`lock` = CAST(? AS BINARY)", 255);
 
     /**
      * The allowlist of statements that cannot commit. CALL and EXECUTE are excluded, because a stored procedure or a
@@ -86,7 +87,8 @@ final class MySqlSession extends FenceSession {
             throw unsupportedDatabaseError("a Galera cluster, because a row lock holds on one server only");
         }
         if ("OFF".equals(variables.get("group_replication_single_primary_mode"))) {
-            throw unsupportedDatabaseError("a group with several primaries, because a row lock holds on one server only");
+            throw unsupportedDatabaseError(
+                    "a group with several primaries, because a row lock holds on one server only");
         }
         String version = variables.getOrDefault("version", "");
         if (UNSUPPORTED_SERVER_VERSION.matcher(version).find()) {
@@ -181,8 +183,8 @@ final class MySqlSession extends FenceSession {
             // In MariaDB, handle the expected error on the server, because the driver would log it.
             execute(
                     isMariaDb
-                            ? "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + WRONG_XA_STATE_ERROR_CODE + " BEGIN END; " + end
-                                    + "; END"
+                            ? "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + WRONG_XA_STATE_ERROR_CODE
+                                    + " BEGIN END; " + end + "; END"
                             : end);
         } catch (SQLException e) {
             if (e.getErrorCode() != WRONG_XA_STATE_ERROR_CODE) {

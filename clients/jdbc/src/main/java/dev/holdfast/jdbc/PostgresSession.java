@@ -121,7 +121,8 @@ final class PostgresSession extends FenceSession {
 
     @Override
     void advanceToken(Fence fence, boolean hasRow) throws SQLException {
-        try (PreparedStatement statement = connection.prepareStatement(fence.table().substituteInto(ADVANCE_TOKEN_SQL))) {
+        try (PreparedStatement statement =
+                connection.prepareStatement(fence.table().substituteInto(ADVANCE_TOKEN_SQL))) {
             statement.setString(1, rowKey(fence));
             statement.setLong(2, fence.token());
             statement.execute();
@@ -156,7 +157,8 @@ final class PostgresSession extends FenceSession {
             }
             if (timeoutCount >= MAX_LOCK_TIMEOUTS_WITHOUT_PRIVILEGE) {
                 throw new SQLTransientException(
-                        "the last holder of " + previous.lockName() + " has a transaction open, and this role may not end"
+                        "the last holder of " + previous.lockName()
+                                + " has a transaction open, and this role may not end"
                                 + " its session; use one role in all pods, grant pg_signal_backend,"
                                 + " or set idle_in_transaction_session_timeout",
                         LOCK_TIMEOUT_SQL_STATE,

@@ -19,8 +19,10 @@ enum SqlSyntax {
     H2;
 
     private static final String IDENTIFIER_START_CHARS = "A-Za-z_\\x{80}-\\x{10FFFF}";
-    private static final Pattern WORD = Pattern.compile("@|[" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9$]*+");
-    private static final Pattern DOLLAR_QUOTE = Pattern.compile("\\$([" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9]*+)?\\$");
+    private static final Pattern WORD =
+            Pattern.compile("@|[" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9$]*+");
+    private static final Pattern DOLLAR_QUOTE =
+            Pattern.compile("\\$([" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9]*+)?\\$");
     private static final Pattern POSTGRES_COMMENT = Pattern.compile("--[^\r\n]*+");
     private static final Pattern H2_COMMENT = Pattern.compile("(--|//)[^\r\n]*+");
     private static final Pattern MYSQL_COMMENT = Pattern.compile("(#|--(?=[\\x00-\\x20\\x7F]|\\z))[^\n]*+");

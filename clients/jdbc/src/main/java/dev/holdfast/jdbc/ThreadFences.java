@@ -40,7 +40,8 @@ record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String d
      * database.
      */
     ThreadFences confirmTokensOn(Connection connection) throws SQLException {
-        if (!connection.getAutoCommit() && HeldConnection.databaseIdOf(connection).equals(databaseId)) {
+        if (!connection.getAutoCommit()
+                && HeldConnection.databaseIdOf(connection).equals(databaseId)) {
             // The connection may have joined an open transaction, which storing a token would end.
             return NONE.withFences(fences);
         }

@@ -36,7 +36,8 @@ class NamesTest {
                 written.add(quote + parts.getLast() + quote);
             }
 
-            assertThat(FenceTable.parse(" " + String.join(".", written) + "\r\n").nameParts())
+            assertThat(FenceTable.parse(" " + String.join(".", written) + "\r\n")
+                            .nameParts())
                     .isEqualTo(parts);
         }
     }

@@ -52,7 +52,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         try {
             Optional<Lease> acquired = holdfast.tryAcquire(lockName, terms.getName());
             acquired.ifPresent(this::warnIfMultipleHolders);
-            return acquired.map(lease -> new HeldTaskLock(ReacquiringKey.of(holdfast, lockName, terms.getName(), lease), terms));
+            return acquired.map(
+                    lease -> new HeldTaskLock(ReacquiringKey.of(holdfast, lockName, terms.getName(), lease), terms));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
@@ -88,7 +89,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         HeldTaskLock(ReacquiringKey key, LockConfiguration config) {
             super(config);
             this.key = key;
-            finished = unlockedOrExtended.orTimeout(config.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
+            finished = unlockedOrExtended
+                    .orTimeout(config.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
                     .exceptionallyAsync(timeout -> {
                         LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", config.getName());
                         key.close();

@@ -143,12 +143,14 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
          */
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
-            Optional<SimpleLock> extendedPrevious = previousLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+            Optional<SimpleLock> extendedPrevious =
+                    previousLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
             if (extendedPrevious.isEmpty()) {
                 holdfastLock.unlock();
                 return Optional.empty();
             }
-            Optional<SimpleLock> extendedHoldfast = holdfastLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+            Optional<SimpleLock> extendedHoldfast =
+                    holdfastLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
             if (extendedHoldfast.isEmpty()) {
                 extendedPrevious.get().unlock();
                 return Optional.empty();

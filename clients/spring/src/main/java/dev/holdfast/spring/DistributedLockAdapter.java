@@ -43,7 +43,9 @@ final class DistributedLockAdapter {
         return INTERFACE_TYPE == null
                 ? lock
                 : (Lock) Proxy.newProxyInstance(
-                        INTERFACE_TYPE.getClassLoader(), new Class<?>[] {INTERFACE_TYPE}, new LockInvocationHandler(lock, onTimeToLive));
+                        INTERFACE_TYPE.getClassLoader(),
+                        new Class<?>[] {INTERFACE_TYPE},
+                        new LockInvocationHandler(lock, onTimeToLive));
     }
 
     /**

@@ -204,7 +204,8 @@ final class ElectionRunner implements SmartLifecycle {
         TermListener termListener = listenerFactory.apply(newTerm);
         listener = termListener;
         latestTerm = newTerm;
-        lease.lost().thenRun(newTerm::endAndAwaitRuns); // A listener may have swallowed the interrupt, or may still block.
+        lease.lost()
+                .thenRun(newTerm::endAndAwaitRuns); // A listener may have swallowed the interrupt, or may still block.
         try {
             termListener.onGranted();
             newTerm.awaitEnd();

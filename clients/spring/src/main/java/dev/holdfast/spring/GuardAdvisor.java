@@ -66,14 +66,21 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
     private @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
         Class<?> type = AopUtils.getTargetClass(Objects.requireNonNull(invocation.getThis()));
-        GuardedMethod guardedMethod = guardedMethodRegistry.register(AopUtils.getMostSpecificMethod(invocation.getMethod(), type));
+        GuardedMethod guardedMethod =
+                guardedMethodRegistry.register(AopUtils.getMostSpecificMethod(invocation.getMethod(), type));
         return guardedMethod.keyExpression().isEmpty()
                 ? invokeLeaderOnly(invocation, guardedMethod)
-                : invokeLocked(invocation, guardedMethod, guardedMethod.keyExpression().get().evaluate(invocation.getArguments()));
+                : invokeLocked(
+                        invocation,
+                        guardedMethod,
+                        guardedMethod.keyExpression().get().evaluate(invocation.getArguments()));
     }
 
-    private @Nullable Object invokeLeaderOnly(MethodInvocation invocation, GuardedMethod guardedMethod) throws Throwable {
-        firstRunTracker.takeFirstRun(guardedMethod.method()).ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
+    private @Nullable Object invokeLeaderOnly(MethodInvocation invocation, GuardedMethod guardedMethod)
+            throws Throwable {
+        firstRunTracker
+                .takeFirstRun(guardedMethod.method())
+                .ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
         if (term.filter(LeaderTerm::hasRunOnCurrentThread).isPresent()) {
             // A nested call always proceeds, or a hand-over could skip part of a run in progress.
@@ -89,8 +96,10 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         }
     }
 
-    private @Nullable Object invokeLocked(MethodInvocation invocation, GuardedMethod guardedMethod, String key) throws Exception {
-        boolean isAfterTransactionCompletion = OptionalLibrary.SPRING_TRANSACTIONS.isPresent() && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
+    private @Nullable Object invokeLocked(MethodInvocation invocation, GuardedMethod guardedMethod, String key)
+            throws Exception {
+        boolean isAfterTransactionCompletion = OptionalLibrary.SPRING_TRANSACTIONS.isPresent()
+                && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
         boolean refreshesJpaSessions = OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
         if (refreshesJpaSessions) {
             OpenJpaSessions.prepareForKeyWait(guardedMethod.method());

@@ -53,14 +53,17 @@ class GuardConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static FirstRunTracker holdfastSchedules(ConfigurableListableBeanFactory beans, GuardedMethodRegistry guardedMethodRegistry) {
+    static FirstRunTracker holdfastSchedules(
+            ConfigurableListableBeanFactory beans, GuardedMethodRegistry guardedMethodRegistry) {
         return new FirstRunTracker(beans, guardedMethodRegistry);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static GuardWarnings holdfastGuardWarnings(
-            ConfigurableListableBeanFactory beans, Environment environment, GuardedMethodRegistry guardedMethodRegistry) {
+            ConfigurableListableBeanFactory beans,
+            Environment environment,
+            GuardedMethodRegistry guardedMethodRegistry) {
         return new GuardWarnings(beans, environment, guardedMethodRegistry);
     }
 

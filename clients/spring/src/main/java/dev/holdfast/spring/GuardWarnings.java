@@ -39,13 +39,17 @@ final class GuardWarnings implements SmartInitializingSingleton {
     private static final Set<String> MESSAGE_LISTENER_ANNOTATIONS =
             Set.of("MessageMapping", "ServiceActivator", "SqsListener", "SqsHandler", "StreamListener");
 
-    private static final String REMOVE_LEADER_ONLY_HINT = "remove @LeaderOnly, and use @Locked if calls must not overlap";
+    private static final String REMOVE_LEADER_ONLY_HINT =
+            "remove @LeaderOnly, and use @Locked if calls must not overlap";
 
     private final ConfigurableListableBeanFactory beanFactory;
     private final Environment environment;
     private final GuardedMethodRegistry guardedMethodRegistry;
 
-    GuardWarnings(ConfigurableListableBeanFactory beanFactory, Environment environment, GuardedMethodRegistry guardedMethodRegistry) {
+    GuardWarnings(
+            ConfigurableListableBeanFactory beanFactory,
+            Environment environment,
+            GuardedMethodRegistry guardedMethodRegistry) {
         this.beanFactory = beanFactory;
         this.environment = environment;
         this.guardedMethodRegistry = guardedMethodRegistry;
@@ -65,7 +69,9 @@ final class GuardWarnings implements SmartInitializingSingleton {
                 LOG.log(Level.WARNING, "no pod will run this Quartz job: {0}", e.getMessage());
             }
         }
-        Stream.concat(jobs.stream(), Stream.of(beanFactory.getBeanDefinitionNames()).flatMap(this::beanTypeOf))
+        Stream.concat(
+                        jobs.stream(),
+                        Stream.of(beanFactory.getBeanDefinitionNames()).flatMap(this::beanTypeOf))
                 .distinct()
                 .forEach(this::warnOfMisuse);
     }
@@ -134,9 +140,11 @@ final class GuardWarnings implements SmartInitializingSingleton {
         boolean hasSharedStore = "jdbc".equalsIgnoreCase(environment.getProperty("spring.quartz.job-store-type"));
         if (hasAnyAnnotation(method, Set.of("Recurring", "Job", "XxlJob"))
                 || (hasSharedStore && overridesMethodOf(type, method, "org\\.quartz\\.Job|.*\\.QuartzJobBean"))) {
-            return Optional.of("its scheduler gives each run to one pod, and a standby skips it; " + REMOVE_LEADER_ONLY_HINT);
+            return Optional.of(
+                    "its scheduler gives each run to one pod, and a standby skips it; " + REMOVE_LEADER_ONLY_HINT);
         }
-        if (GuardedMethod.listenedEventTypes(method).anyMatch(event -> !event.getName().contains(".integration.leader."))) {
+        if (GuardedMethod.listenedEventTypes(method)
+                .anyMatch(event -> !event.getName().contains(".integration.leader."))) {
             return Optional.of("an event reaches only the process that has published it, and a standby drops it; "
                     + REMOVE_LEADER_ONLY_HINT + ", or store the work for a scheduled @LeaderOnly method");
         }

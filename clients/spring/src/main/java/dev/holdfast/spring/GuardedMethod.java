@@ -72,7 +72,10 @@ record GuardedMethod(Method method, String lockName, Optional<KeyExpression> key
                             + " OnGrantedEvent");
             String name = leader == null ? "" : leader.value();
             return new GuardedMethod(
-                    method, resolveLockName(name, StarterProperties.LEADER, environment), Optional.empty(), Duration.ZERO);
+                    method,
+                    resolveLockName(name, StarterProperties.LEADER, environment),
+                    Optional.empty(),
+                    Duration.ZERO);
         } catch (IllegalArgumentException e) {
             throw cannotGuardError(method, String.valueOf(e.getMessage()));
         }

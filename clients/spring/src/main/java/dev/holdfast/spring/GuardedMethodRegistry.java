@@ -33,7 +33,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      */
     private final Map<String, Method> guardedMethodByBeanName = new ConcurrentHashMap<>();
 
-    GuardedMethodRegistry(ConfigurableListableBeanFactory beanFactory, Environment environment, JoinedElections elections) {
+    GuardedMethodRegistry(
+            ConfigurableListableBeanFactory beanFactory, Environment environment, JoinedElections elections) {
         this.beanFactory = beanFactory;
         this.environment = environment;
         this.elections = elections;
@@ -45,7 +46,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      * @param method the method as declared by the bean's class, not by a proxy or an interface
      */
     GuardedMethod register(Method method) {
-        GuardedMethod guardedMethod = guardsByMethod.computeIfAbsent(method, absent -> GuardedMethod.of(method, environment));
+        GuardedMethod guardedMethod =
+                guardsByMethod.computeIfAbsent(method, absent -> GuardedMethod.of(method, environment));
         if (guardedMethod.keyExpression().isEmpty()) {
             elections.join(guardedMethod.lockName());
         }
@@ -76,7 +78,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        registerClass(ClassUtils.getUserClass(bean)).forEach(guardedMethod -> guardedMethodByBeanName.put(name, guardedMethod.method()));
+        registerClass(ClassUtils.getUserClass(bean))
+                .forEach(guardedMethod -> guardedMethodByBeanName.put(name, guardedMethod.method()));
         return bean;
     }
 
@@ -93,12 +96,15 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
     }
 
     private List<GuardedMethod> findAndValidate(Class<?> type) {
-        List<GuardedMethod> guards = GuardedMethod.findAnnotatedMethods(type).stream().map(this::register).toList();
+        List<GuardedMethod> guards = GuardedMethod.findAnnotatedMethods(type).stream()
+                .map(this::register)
+                .toList();
         for (GuardedMethod guardedMethod : guards) {
             Method method = guardedMethod.method();
             if ((method.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) == 0
                     && !method.getDeclaringClass().getPackageName().equals(type.getPackageName())) {
-                throw GuardedMethod.cannotGuardError(method, "the proxy of " + type.getName() + " cannot override it; make it public");
+                throw GuardedMethod.cannotGuardError(
+                        method, "the proxy of " + type.getName() + " cannot override it; make it public");
             }
         }
         SelfInvocationDetector.rejectSelfInvocations(type, guards, this::areSelfCallsProxied);

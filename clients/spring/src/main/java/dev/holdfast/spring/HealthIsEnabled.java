@@ -18,7 +18,9 @@ final class HealthIsEnabled extends SpringBootCondition {
     @Override
     public ConditionOutcome getMatchOutcome(ConditionContext context, AnnotatedTypeMetadata metadata) {
         Environment environment = context.getEnvironment();
-        String property = environment.containsProperty(HOLDFAST_ENABLED_PROPERTY) ? HOLDFAST_ENABLED_PROPERTY : DEFAULTS_ENABLED_PROPERTY;
+        String property = environment.containsProperty(HOLDFAST_ENABLED_PROPERTY)
+                ? HOLDFAST_ENABLED_PROPERTY
+                : DEFAULTS_ENABLED_PROPERTY;
         boolean isEnabled = !Boolean.FALSE.equals(environment.getProperty(property, Boolean.class));
         return new ConditionOutcome(isEnabled, property + " counts as " + isEnabled);
     }

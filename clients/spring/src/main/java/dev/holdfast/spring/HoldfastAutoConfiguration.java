@@ -36,13 +36,17 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public class HoldfastAutoConfiguration {
 
     @Bean
-    IgnoredPropertyWarnings holdfastMissingBeans(ApplicationContext application, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+    IgnoredPropertyWarnings holdfastMissingBeans(
+            ApplicationContext application, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
         return new IgnoredPropertyWarnings(application, guardedMethodRegistry, elections);
     }
 
     @Bean
     LockConfigurationCheck holdfastLockCheck(
-            ObjectProvider<Holdfast> clients, Environment environment, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+            ObjectProvider<Holdfast> clients,
+            Environment environment,
+            GuardedMethodRegistry guardedMethodRegistry,
+            JoinedElections elections) {
         return new LockConfigurationCheck(clients, environment, guardedMethodRegistry, elections);
     }
 
@@ -60,7 +64,8 @@ public class HoldfastAutoConfiguration {
     }
 
     /** Returns the lock name from a property, or empty if it is not set or the starter is disabled for this client. */
-    private static Optional<String> configuredLockName(@Nullable Holdfast holdfast, Environment environment, String property) {
+    private static Optional<String> configuredLockName(
+            @Nullable Holdfast holdfast, Environment environment, String property) {
         return StarterProperties.isStarterEnabled(environment, holdfast)
                 ? StarterProperties.read(environment, property)
                 : Optional.empty();
@@ -173,7 +178,9 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.actuate.health.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockConfigurationCheck locks) {
+                @Autowired(required = false) @Nullable Holdfast holdfast,
+                Environment environment,
+                LockConfigurationCheck locks) {
             if (holdfast == null || !StarterProperties.isStarterEnabled(environment, holdfast)) {
                 return null;
             }
@@ -205,7 +212,9 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.health.contributor.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockConfigurationCheck locks) {
+                @Autowired(required = false) @Nullable Holdfast holdfast,
+                Environment environment,
+                LockConfigurationCheck locks) {
             if (holdfast == null || !StarterProperties.isStarterEnabled(environment, holdfast)) {
                 return null;
             }

@@ -72,7 +72,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     @Override
     public Lock obtain(Object lockKey) {
-        if (locksByKey.size() >= EVICTION_SIZE_THRESHOLD && System.nanoTime() - lastEvictionNanos > MIN_EVICTION_INTERVAL.toNanos()) {
+        if (locksByKey.size() >= EVICTION_SIZE_THRESHOLD
+                && System.nanoTime() - lastEvictionNanos > MIN_EVICTION_INTERVAL.toNanos()) {
             lastEvictionNanos = System.nanoTime();
             expireUnusedOlderThan(EVICTION_IDLE_MILLIS);
         }
@@ -131,7 +132,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         private final String key;
 
         /** The object handed to callers: this lock, or its {@code DistributedLock} proxy with Spring Integration 7. */
-        private final Lock exposedLock = DistributedLockAdapter.adapt(this, HoldfastLockRegistry.this::warnThatTtlIsIgnored);
+        private final Lock exposedLock =
+                DistributedLockAdapter.adapt(this, HoldfastLockRegistry.this::warnThatTtlIsIgnored);
 
         /** The in-process lock, which lets only one thread use the lease and provides reentrancy. */
         private final ReentrantLock localLock = new ReentrantLock();
@@ -204,7 +206,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             try {
                 // Keep a positive timeout above zero. Zero would wait for a crashed holder's lease, which could exceed
                 // the caller's timeout.
-                isLocked = acquireLease(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - startNanos), 1) : 0);
+                isLocked =
+                        acquireLease(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - startNanos), 1) : 0);
                 return isLocked;
             } finally {
                 if (!isLocked) {

@@ -17,13 +17,17 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
     /** Keeps its released name, which users may have in their log settings. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.MissingBeans");
+
     private static final String LOCK_REGISTRY_CLASS_NAME = "org.springframework.integration.support.locks.LockRegistry";
 
     private final ApplicationContext applicationContext;
     private final GuardedMethodRegistry guardedMethodRegistry;
     private final JoinedElections elections;
 
-    IgnoredPropertyWarnings(ApplicationContext applicationContext, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+    IgnoredPropertyWarnings(
+            ApplicationContext applicationContext,
+            GuardedMethodRegistry guardedMethodRegistry,
+            JoinedElections elections) {
         this.guardedMethodRegistry = guardedMethodRegistry;
         this.elections = elections;
         this.applicationContext = applicationContext;
@@ -58,8 +62,10 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
             return;
         }
         // Only a warning, because the application may read these properties itself.
-        boolean isUnused = (isPropertySet(StarterProperties.LEADER) && elections.lockNames().isEmpty())
-                || (isPropertySet(StarterProperties.LOCK) && guardedMethodRegistry.mutexLockNames().isEmpty());
+        boolean isUnused = (isPropertySet(StarterProperties.LEADER)
+                        && elections.lockNames().isEmpty())
+                || (isPropertySet(StarterProperties.LOCK)
+                        && guardedMethodRegistry.mutexLockNames().isEmpty());
         if (isUnused && !ClassUtils.isPresent(LOCK_REGISTRY_CLASS_NAME, applicationContext.getClassLoader())) {
             LOG.log(
                     Level.WARNING,
@@ -73,7 +79,8 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
                         "the starter ignores {0}; add shedlock-spring",
                         StarterProperties.SHEDLOCK_MIGRATION);
             }
-        } else if (isPropertySet(StarterProperties.SHEDLOCK) && !applicationContext.containsBean("holdfastLockProvider")) {
+        } else if (isPropertySet(StarterProperties.SHEDLOCK)
+                && !applicationContext.containsBean("holdfastLockProvider")) {
             LOG.log(
                     Level.WARNING,
                     "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean. To switch"
@@ -83,6 +90,7 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
     }
 
     private boolean isPropertySet(String property) {
-        return StarterProperties.read(applicationContext.getEnvironment(), property).isPresent();
+        return StarterProperties.read(applicationContext.getEnvironment(), property)
+                .isPresent();
     }
 }

@@ -68,10 +68,13 @@ final class JoinedElections implements SmartLifecycle {
             return;
         }
         if (OptionalLibrary.SPRING_INTEGRATION.isPresent()) {
-            beanFactory.getBeanProvider(HoldfastLeaderInitiator.class)
-                    .forEach(initiator -> runnersByLock.putIfAbsent(initiator.electionRunner.lockName, initiator.electionRunner));
+            beanFactory
+                    .getBeanProvider(HoldfastLeaderInitiator.class)
+                    .forEach(initiator ->
+                            runnersByLock.putIfAbsent(initiator.electionRunner.lockName, initiator.electionRunner));
         }
-        beanFactory.getBeanProvider(Holdfast.class)
+        beanFactory
+                .getBeanProvider(Holdfast.class)
                 .ifAvailable(holdfast -> lockNames.forEach(lock -> runnersByLock.computeIfAbsent(lock, absent -> {
                     ElectionRunner election =
                             new ElectionRunner(holdfast, lock, term -> new ElectionRunner.TermListener() {});

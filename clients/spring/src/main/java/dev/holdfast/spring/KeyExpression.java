@@ -82,7 +82,8 @@ final class KeyExpression {
      *     differ between pods
      */
     String evaluate(Object[] arguments) {
-        Object value = expression.getValue(new MethodBasedEvaluationContext(method, method, arguments, parameterNameDiscoverer));
+        Object value = expression.getValue(
+                new MethodBasedEvaluationContext(method, method, arguments, parameterNameDiscoverer));
         String problem = "the key " + expression.getExpressionString() + " of " + method.getName();
         if (value == null || value.toString().isEmpty()) {
             throw new IllegalArgumentException(problem + " is null or empty");

@@ -33,7 +33,11 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     private final GuardedMethodRegistry guardedMethodRegistry;
     private final JoinedElections elections;
 
-    LockConfigurationCheck(ObjectProvider<Holdfast> holdfastProvider, Environment environment, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+    LockConfigurationCheck(
+            ObjectProvider<Holdfast> holdfastProvider,
+            Environment environment,
+            GuardedMethodRegistry guardedMethodRegistry,
+            JoinedElections elections) {
         this.holdfastProvider = holdfastProvider;
         this.environment = environment;
         this.guardedMethodRegistry = guardedMethodRegistry;
@@ -79,11 +83,13 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     }
 
     private List<String> leaderLockNames() {
-        return withLockFromProperty(List.copyOf(elections.lockNames()), StarterProperties.LEADER, OptionalLibrary.SPRING_INTEGRATION);
+        return withLockFromProperty(
+                List.copyOf(elections.lockNames()), StarterProperties.LEADER, OptionalLibrary.SPRING_INTEGRATION);
     }
 
     private List<String> mutexLockNames() {
-        List<String> locks = withLockFromProperty(guardedMethodRegistry.mutexLockNames(), StarterProperties.LOCK, OptionalLibrary.SPRING_INTEGRATION);
+        List<String> locks = withLockFromProperty(
+                guardedMethodRegistry.mutexLockNames(), StarterProperties.LOCK, OptionalLibrary.SPRING_INTEGRATION);
         locks = withLockFromProperty(locks, StarterProperties.SHEDLOCK, OptionalLibrary.SHEDLOCK);
         return withLockFromProperty(locks, StarterProperties.SHEDLOCK_MIGRATION, OptionalLibrary.SHEDLOCK);
     }

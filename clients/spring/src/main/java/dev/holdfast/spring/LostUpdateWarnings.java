@@ -32,7 +32,9 @@ final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
 
     @Override
     public void acquired(Lease lease) {
-        if (OptionalLibrary.JPA.isPresent() && !TransactionChecks.isAfterCompletion() && OpenJpaSessions.haveStaleEntities()) {
+        if (OptionalLibrary.JPA.isPresent()
+                && !TransactionChecks.isAfterCompletion()
+                && OpenJpaSessions.haveStaleEntities()) {
             warnOnce(
                     lease,
                     "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"

@@ -42,7 +42,8 @@ final class OpenJpaSessions {
      * Returns the entities in a persistence context. This uses Hibernate's SPI, because JPA has no way to list them.
      */
     private static List<Object> managedEntitiesOf(EntityManager entityManager) {
-        return Stream.of(entityManager.unwrap(SessionImplementor.class)
+        return Stream.of(entityManager
+                        .unwrap(SessionImplementor.class)
                         .getPersistenceContext()
                         .reentrantSafeEntityEntries())
                 .map(Map.Entry::getKey)
@@ -53,7 +54,8 @@ final class OpenJpaSessions {
     static boolean haveStaleEntities() {
         return !TransactionSynchronizationManager.hasResource(REFRESH_PENDING_KEY)
                 && threadEntityManagers().stream()
-                        .anyMatch(each -> isHibernate(each) && !managedEntitiesOf(each).isEmpty());
+                        .anyMatch(each ->
+                                isHibernate(each) && !managedEntitiesOf(each).isEmpty());
     }
 
     /**
@@ -66,16 +68,18 @@ final class OpenJpaSessions {
     static void prepareForKeyWait(Method method) {
         for (EntityManager entityManager : threadEntityManagers()) {
             if (!isHibernate(entityManager)) {
-                throw GuardedMethod.cannotGuardError(method, "this request may have read its entities before the lock; " + DISABLE_OPEN_IN_VIEW_HINT);
+                throw GuardedMethod.cannotGuardError(
+                        method,
+                        "this request may have read its entities before the lock; " + DISABLE_OPEN_IN_VIEW_HINT);
             }
             SessionImplementor session = entityManager.unwrap(SessionImplementor.class);
             if (session.isDirty()) {
                 throw GuardedMethod.cannotGuardError(
-                        method, "this request has changed entities without saving them; save them first, or " + DISABLE_OPEN_IN_VIEW_HINT);
+                        method,
+                        "this request has changed entities without saving them; save them first, or "
+                                + DISABLE_OPEN_IN_VIEW_HINT);
             }
-            session.getJdbcCoordinator()
-                    .getLogicalConnection()
-                    .manualDisconnect(); // The session reconnects on demand.
+            session.getJdbcCoordinator().getLogicalConnection().manualDisconnect(); // The session reconnects on demand.
         }
         TransactionSynchronizationManager.bindResource(REFRESH_PENDING_KEY, true);
     }

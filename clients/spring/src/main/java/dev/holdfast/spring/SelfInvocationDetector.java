@@ -58,13 +58,15 @@ final class SelfInvocationDetector extends ClassVisitor {
             found.stream()
                     .filter(guardedMethod -> guardedMethod.method().getName().equals(method.getName())
                             && guardedMethod.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
-                    .forEach(guardedMethod -> guardsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
+                    .forEach(guardedMethod ->
+                            guardsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
         }
         for (Class<?> type :
                 typeHierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
-                    new ClassReader(file).accept(new SelfInvocationDetector(type, guardsBySignature), ClassReader.SKIP_DEBUG);
+                    new ClassReader(file)
+                            .accept(new SelfInvocationDetector(type, guardsBySignature), ClassReader.SKIP_DEBUG);
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
@@ -75,7 +77,9 @@ final class SelfInvocationDetector extends ClassVisitor {
     @Override
     public @Nullable MethodVisitor visitMethod(
             int access, String name, String descriptor, @Nullable String signature, String @Nullable [] exceptions) {
-        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new CallerMethodVisitor(name, descriptor) : null;
+        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0
+                ? new CallerMethodVisitor(name, descriptor)
+                : null;
     }
 
     /**
@@ -151,7 +155,8 @@ final class SelfInvocationDetector extends ClassVisitor {
         public void visitEnd() {
             for (GuardedMethod guardedMethod : calledGuards) {
                 boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
-                        && callerGuards.stream().anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
+                        && callerGuards.stream()
+                                .anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
                 if (!usesOtherInstance && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(
                             guardedMethod.method(),

@@ -37,7 +37,8 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         if (bean instanceof LockProvider previousProvider && !usesHoldfast(previousProvider)) {
             Optional<HoldfastLockProvider> holdfast = holdfastProvider();
             if (holdfast.isPresent()) {
-                return new MigratingProviderWrapper(new MigratingLockProvider(holdfast.get(), previousProvider), previousProvider);
+                return new MigratingProviderWrapper(
+                        new MigratingLockProvider(holdfast.get(), previousProvider), previousProvider);
             }
         }
         return bean;
@@ -80,9 +81,11 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      */
     private Optional<HoldfastLockProvider> holdfastProvider() {
         return readProperty(StarterProperties.SHEDLOCK_MIGRATION)
-                .flatMap(lock -> Optional.ofNullable(
-                                applicationContext.getBeanProvider(Holdfast.class).getIfAvailable())
-                        .filter(holdfast -> StarterProperties.isStarterEnabled(applicationContext.getEnvironment(), holdfast))
+                .flatMap(lock -> Optional.ofNullable(applicationContext
+                                .getBeanProvider(Holdfast.class)
+                                .getIfAvailable())
+                        .filter(holdfast ->
+                                StarterProperties.isStarterEnabled(applicationContext.getEnvironment(), holdfast))
                         .map(holdfast -> new HoldfastLockProvider(holdfast, lock)));
     }
 

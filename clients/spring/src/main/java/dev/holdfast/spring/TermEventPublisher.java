@@ -40,7 +40,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
             "getApplicationListeners",
             ApplicationEvent.class,
             ResolvableType.class);
-    private static final Method GET_TASK_EXECUTOR_METHOD = findAccessibleMethod(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
+    private static final Method GET_TASK_EXECUTOR_METHOD =
+            findAccessibleMethod(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
 
     private final LeaderTerm term;
     private final ApplicationEventPublisher publisher;
@@ -119,19 +120,24 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
      * @param caller runs the synchronous part of each delivery, and decides how an exception is handled
      */
     private static void publish(
-            ApplicationEventPublisher to, ApplicationEvent event, List<AsyncListenerCall> pending, Consumer<Runnable> caller) {
+            ApplicationEventPublisher to,
+            ApplicationEvent event,
+            List<AsyncListenerCall> pending,
+            Consumer<Runnable> caller) {
         if (!(to instanceof ApplicationContext context
                 && context.getBean(AbstractApplicationContext.APPLICATION_EVENT_MULTICASTER_BEAN_NAME)
                         instanceof AbstractApplicationEventMulticaster multicaster)) {
             caller.accept(() -> to.publishEvent(event));
             return;
         }
-        AsyncListenerTracker asyncTracker = context.getBeanProvider(AsyncListenerTracker.class).getIfAvailable(AsyncListenerTracker::new);
+        AsyncListenerTracker asyncTracker =
+                context.getBeanProvider(AsyncListenerTracker.class).getIfAvailable(AsyncListenerTracker::new);
         Executor executor = multicaster instanceof SimpleApplicationEventMulticaster
                 ? (Executor) ReflectionUtils.invokeMethod(GET_TASK_EXECUTOR_METHOD, multicaster)
                 : null;
         ListenerInvoker invoker = new ListenerInvoker();
-        Object found = ReflectionUtils.invokeMethod(GET_LISTENERS_METHOD, multicaster, event, ResolvableType.forInstance(event));
+        Object found = ReflectionUtils.invokeMethod(
+                GET_LISTENERS_METHOD, multicaster, event, ResolvableType.forInstance(event));
         for (Object each : (Collection<?>) Objects.requireNonNull(found)) {
             ApplicationListener<?> listener = (ApplicationListener<?>) each;
             Runnable call = () -> asyncTracker.track(pending, () -> invoker.invoke(listener, event));

@@ -23,7 +23,9 @@ final class TransactionChecks {
         if (AnnotatedElementUtils.hasAnnotation(method, TransactionalEventListener.class)
                 && !isAsync(method)
                 && !requiresNewTransaction(method)) {
-            throw GuardedMethod.cannotGuardError(method, "it would join the transaction of its event; add " + REQUIRES_NEW_ANNOTATION + ", or @Async");
+            throw GuardedMethod.cannotGuardError(
+                    method,
+                    "it would join the transaction of its event; add " + REQUIRES_NEW_ANNOTATION + ", or @Async");
         }
     }
 
@@ -47,7 +49,9 @@ final class TransactionChecks {
                             + " begins it");
         }
         if (!requiresNewTransaction(method)) {
-            throw GuardedMethod.cannotGuardError(method, transaction + " has ended, and would not commit its writes; add " + REQUIRES_NEW_ANNOTATION);
+            throw GuardedMethod.cannotGuardError(
+                    method,
+                    transaction + " has ended, and would not commit its writes; add " + REQUIRES_NEW_ANNOTATION);
         }
         return true;
     }

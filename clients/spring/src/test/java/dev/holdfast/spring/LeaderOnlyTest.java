@@ -208,8 +208,8 @@ class LeaderOnlyTest {
                         try (SidecarProcess b = sidecar("pod-b", cluster)) {
                             await().atMost(Duration.ofSeconds(30))
                                     .until(() -> b.state().isPresent());
-                            CompletableFuture<Boolean> hadEnded =
-                                    lead(Holdfast.connect(URI.create(b.baseUrl()))).thenApply(_ -> run.isDone());
+                            CompletableFuture<Boolean> hadEnded = lead(Holdfast.connect(URI.create(b.baseUrl())))
+                                    .thenApply(_ -> run.isDone());
 
                             threads.submit(() -> a.resign("1s"));
                             await().until(() ->

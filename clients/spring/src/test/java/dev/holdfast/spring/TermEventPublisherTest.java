@@ -127,8 +127,9 @@ class TermEventPublisherTest {
     @ParameterizedTest
     @ValueSource(classes = {Listeners.class, AsyncEnd.class})
     void shutdownWaitsForEachListener(Class<?> listeners) {
-        ApplicationContextRunner runner =
-                application.withBean(listeners).withBean("taskExecutor", Executor.class, TermEventPublisherTest::oneThread);
+        ApplicationContextRunner runner = application
+                .withBean(listeners)
+                .withBean("taskExecutor", Executor.class, TermEventPublisherTest::oneThread);
 
         assertThat(endTerm(runner, ConfigurableApplicationContext::close))
                 .containsExactly("granted", "revoked", "successor");

@@ -40,7 +40,8 @@ final class AclCapacity {
                 - files.users().stream().mapToInt(AclCapacity::reservedBytes).sum();
         List<String> fitting = new ArrayList<>();
         for (String namespace : namespaces) {
-            int size = reservedBytes(new NodeUser(NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace, Rights.FUNCTIONS, PLACEHOLDER_UID, List.of()));
+            int size = reservedBytes(new NodeUser(
+                    NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace, Rights.FUNCTIONS, PLACEHOLDER_UID, List.of()));
             if (size <= freeBytes) {
                 freeBytes -= size;
                 fitting.add(namespace);
@@ -58,8 +59,8 @@ final class AclCapacity {
     }
 
     private static int reservedBytes(NodeUser user) {
-        List<String> hashes =
-                Collections.nCopies(Math.max(RESERVED_PASSWORDS_PER_USER, user.passwordHashes().size()), PLACEHOLDER_HASH);
+        List<String> hashes = Collections.nCopies(
+                Math.max(RESERVED_PASSWORDS_PER_USER, user.passwordHashes().size()), PLACEHOLDER_HASH);
         NodeUser changing = new NodeUser(user.name(), user.rights(), user.uid(), hashes);
         return NodeUser.file(List.of(changing)).length() - EMPTY_ACL_FILE_BYTES;
     }

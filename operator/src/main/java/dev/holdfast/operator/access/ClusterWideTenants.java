@@ -71,8 +71,8 @@ record ClusterWideTenants(
     public Optional<CapacityCondition> capacityCondition() {
         return Optional.of(namespaceNodeSets
                 .watchLoad(requestReconcile)
-                .orElseGet(() ->
-                        CapacityCondition.forPodCount(namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
+                .orElseGet(() -> CapacityCondition.forPodCount(
+                        namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
     }
 
     @Override

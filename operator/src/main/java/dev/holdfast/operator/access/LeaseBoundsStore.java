@@ -81,7 +81,9 @@ final class LeaseBoundsStore {
             if (lastRead == null || lastRead.startedAtNanos - calledAt <= 0) {
                 lastRead = new ReadResult(
                         System.nanoTime(),
-                        getNodesSecret(set).map(LeaseBoundsStore::parseIfTrusted).orElse(LeaseBounds.NONE));
+                        getNodesSecret(set)
+                                .map(LeaseBoundsStore::parseIfTrusted)
+                                .orElse(LeaseBounds.NONE));
             }
             return lastRead.bounds;
         }
@@ -98,7 +100,9 @@ final class LeaseBoundsStore {
         for (int attempt = 1; ; attempt++) {
             try {
                 long knownVersion = highestSeenVersion.get();
-                return getNodesSecret(set).map(secret -> update(secret, knownVersion, change)).orElse(LeaseBounds.NONE);
+                return getNodesSecret(set)
+                        .map(secret -> update(secret, knownVersion, change))
+                        .orElse(LeaseBounds.NONE);
             } catch (KubernetesClientException e) {
                 if (e.getCode() != HttpURLConnection.HTTP_CONFLICT || attempt == MAX_UPDATE_ATTEMPTS) {
                     throw e;

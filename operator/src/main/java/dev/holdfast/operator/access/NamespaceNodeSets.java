@@ -98,7 +98,8 @@ public final class NamespaceNodeSets {
      * @param yielding lets other reconciliations run while one blocks in this class
      * @param nanoClock monotonic, in nanoseconds
      */
-    public NamespaceNodeSets(NodeClient nodes, PermitReleaser yielding, Quarantines quarantines, LongSupplier nanoClock) {
+    public NamespaceNodeSets(
+            NodeClient nodes, PermitReleaser yielding, Quarantines quarantines, LongSupplier nanoClock) {
         this.quarantines = quarantines;
         this.redisClient = nodes;
         this.yielding = yielding;
@@ -137,8 +138,8 @@ public final class NamespaceNodeSets {
         Map<String, String> namespacesByUid() {
             Map<String, String> namespaces = new HashMap<>();
             files.users()
-                    .forEach(
-                            user -> NodeSetSecrets.namespaceOf(user).ifPresent(name -> namespaces.put(user.uid(), name)));
+                    .forEach(user ->
+                            NodeSetSecrets.namespaceOf(user).ifPresent(name -> namespaces.put(user.uid(), name)));
             return namespaces;
         }
 
@@ -173,7 +174,8 @@ public final class NamespaceNodeSets {
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
         }
         String uid = user.get().uid();
-        NodeSetResolution.Ready ready = NodeSetResolution.ready(redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
+        NodeSetResolution.Ready ready = NodeSetResolution.ready(
+                        redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
                 .withQuorumExpectedAt(quorumsExpectedAt.get(uid));
         return loadMonitor.shortage().map(it -> it.applyTo(ready, namespace)).orElse(ready);
     }
@@ -224,8 +226,10 @@ public final class NamespaceNodeSets {
             }
             List<String> all = List.copyOf(pendingNamespaces);
             List<NodeUser> fresh = admitNewLogicalSets(redisSnapshot, all);
-            quarantines.initializeBounds(redisSnapshot.set, fresh.stream().map(NodeUser::uid).toList());
-            RedisSnapshot created = reconcileUsers(redisSnapshot.set, redisSnapshot.secrets, users -> withNewUsersAdded(users, fresh));
+            quarantines.initializeBounds(
+                    redisSnapshot.set, fresh.stream().map(NodeUser::uid).toList());
+            RedisSnapshot created =
+                    reconcileUsers(redisSnapshot.set, redisSnapshot.secrets, users -> withNewUsersAdded(users, fresh));
             pendingNamespaces.removeAll(all);
             return created;
         });
@@ -270,15 +274,19 @@ public final class NamespaceNodeSets {
         if (fresh.isEmpty()) {
             return List.of();
         }
-        return redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.admit(fresh.keySet())).stream()
-                .map(uid -> new NodeUser(NodeSetSecrets.NAMESPACE_USER_PREFIX + fresh.get(uid), Rights.FUNCTIONS, uid, List.of()))
+        return redisClient
+                .withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.admit(fresh.keySet()))
+                .stream()
+                .map(uid -> new NodeUser(
+                        NodeSetSecrets.NAMESPACE_USER_PREFIX + fresh.get(uid), Rights.FUNCTIONS, uid, List.of()))
                 .toList();
     }
 
     /** Reconciles the Redis users and the lease bounds of all namespaces. */
     NodeFiles reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets) {
         return withChangeLock(() -> {
-            RedisSnapshot redisSnapshot = reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
+            RedisSnapshot redisSnapshot =
+                    reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
             if (redisSnapshot.isAdmitted) {
                 quarantines.syncBoundsVersion(
                         version -> callAllNodes(it -> it.raiseVersion(version)), redisSnapshot.votes.doAllRespond());
@@ -288,11 +296,13 @@ public final class NamespaceNodeSets {
         });
     }
 
-    private RedisSnapshot reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
+    private RedisSnapshot reconcileUsers(
+            RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
         assert changeLock.isHeldByCurrentThread();
         NodeFiles files = secrets.reconcileUsers(
                 set,
-                record -> record.withUsersAndFunctions(change.apply(record.users()), withCurrentFunctions(record.functions())),
+                record -> record.withUsersAndFunctions(
+                        change.apply(record.users()), withCurrentFunctions(record.functions())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The status may lag behind the admission, so also trust the previous snapshot of the same set.
@@ -369,7 +379,8 @@ public final class NamespaceNodeSets {
 
     /** Deletes the keys of a logical set. Returns whether this succeeded on all nodes. */
     private boolean deleteKeys(NodeUser user) {
-        return callAllNodes(it -> it.delete(user.uid())).stream().allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
+        return callAllNodes(it -> it.delete(user.uid())).stream()
+                .allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
     }
 
     private <T> List<Outcome<T>> callAllNodes(Function<SharedNodes, List<Outcome<T>>> work) {
@@ -380,15 +391,19 @@ public final class NamespaceNodeSets {
     private RedisSnapshot refreshVotes(RedisSnapshot redisSnapshot) {
         assert changeLock.isHeldByCurrentThread();
         List<String> uids = redisSnapshot.usableSetUids();
-        NamespaceVotes votes = uids.isEmpty() || !redisSnapshot.isAdmitted
-                ? NamespaceVotes.UNKNOWN
-                : new NamespaceVotes(
-                        redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.voting(uids)).stream()
+        NamespaceVotes votes =
+                uids.isEmpty() || !redisSnapshot.isAdmitted
+                        ? NamespaceVotes.UNKNOWN
+                        : new NamespaceVotes(redisClient
+                                .withAdminAccess(
+                                        redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.voting(uids))
+                                .stream()
                                 .map(outcome -> outcome instanceof Outcome.Done(var sets)
                                         ? Optional.of(sets)
                                         : Optional.<Set<String>>empty())
                                 .toList());
-        RedisSnapshot seen = new RedisSnapshot(redisSnapshot.set, redisSnapshot.isAdmitted, redisSnapshot.secrets, redisSnapshot.files, votes);
+        RedisSnapshot seen = new RedisSnapshot(
+                redisSnapshot.set, redisSnapshot.isAdmitted, redisSnapshot.secrets, redisSnapshot.files, votes);
         latestSnapshot = seen;
         firstInspection.countDown();
         return seen;
@@ -404,13 +419,15 @@ public final class NamespaceNodeSets {
     List<Node> refreshVotes(List<Node> seen, Set<String> ready) {
         return withChangeLock(() -> {
             RedisSnapshot known = Objects.requireNonNull(latestSnapshot);
-            RedisSnapshot redisSnapshot = refreshVotes(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
+            RedisSnapshot redisSnapshot =
+                    refreshVotes(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
             Set<String> missing = redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
             long now = nanoClock.getAsLong();
             voteMissingSinceNanos.keySet().retainAll(missing);
             missing.forEach(uid -> voteMissingSinceNanos.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
-            awaited.removeIf(uid -> now - voteMissingSinceNanos.getOrDefault(uid, now) >= MISSING_VOTE_TIMEOUT.toNanos());
+            awaited.removeIf(
+                    uid -> now - voteMissingSinceNanos.getOrDefault(uid, now) >= MISSING_VOTE_TIMEOUT.toNanos());
             return redisSnapshot.votes.applyToNodes(seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }
@@ -428,7 +445,8 @@ public final class NamespaceNodeSets {
     Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         Map<String, String> namespaces = redisSnapshot.namespacesByUid();
-        SharedNodes shared = redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        SharedNodes shared =
+                redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         return uid -> Optional.of(quarantines.earlyAdmissionFor(redisSnapshot.set, uid, namespaces, shared));
     }
 
@@ -452,8 +470,13 @@ public final class NamespaceNodeSets {
      */
     Optional<CapacityCondition> watchLoad(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        SharedNodes shared = redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
-        loadMonitor.startMonitoring(shared.set(redisSnapshot.set.getMetadata().getUid()), shared.resolver(), redisSnapshot.files.users(), onChange);
+        SharedNodes shared =
+                redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        loadMonitor.startMonitoring(
+                shared.set(redisSnapshot.set.getMetadata().getUid()),
+                shared.resolver(),
+                redisSnapshot.files.users(),
+                onChange);
         return loadMonitor.shortage().map(ResourceShortage::condition);
     }
 

@@ -8,8 +8,8 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.api.SecretStore.SecretConflictException;
 import dev.holdfast.operator.api.SecretStore.NamespaceState;
+import dev.holdfast.operator.api.SecretStore.SecretConflictException;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
 import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
@@ -118,14 +118,17 @@ final class NodeSetSecrets {
         String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
-                .map(login -> isNamespaceUnavailable(login) ? login : withUndeliveredPassword(set, login, now).advanceRotation(request, now, propagationTimeout))
+                .map(login -> isNamespaceUnavailable(login)
+                        ? login
+                        : withUndeliveredPassword(set, login, now).advanceRotation(request, now, propagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
                 wanted.operatorPassword(),
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
-                        ? Optional.of(NodeCertificates.ensureCurrent(set, store, isCopy, trustedCaBundles(set, intact, before), now))
+                        ? Optional.of(NodeCertificates.ensureCurrent(
+                                set, store, isCopy, trustedCaBundles(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
@@ -165,7 +168,8 @@ final class NodeSetSecrets {
             SidecarPassword login = after.get(i);
             // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
             // it has no sidecars yet.
-            if (!login.password().isEmpty() && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
+            if (!login.password().isEmpty()
+                    && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
                 String where = namespaceOf(login.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
@@ -232,8 +236,8 @@ final class NodeSetSecrets {
     private boolean configureRedisNodes(RedisNodeSet set, NodeFiles files) {
         byte[] functions = Base64.getDecoder().decode(files.functions());
         int maxClients = RedisConfiguration.maxClients(set.getSpec());
-        List<Outcome<Integer>> outcomes =
-                redisClient.withAdminAccess(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
+        List<Outcome<Integer>> outcomes = redisClient.withAdminAccess(
+                set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
         int failures = 0;
         for (int slot = 0; slot < outcomes.size(); slot++) {
             if (outcomes.get(slot) instanceof Outcome.Failed<Integer>(var reason)) {
@@ -262,7 +266,8 @@ final class NodeSetSecrets {
                 .getOrDefault(login.user().uid(), "");
         return password.isEmpty() || password.equals(login.password())
                 ? login
-                : new SidecarPassword(login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
+                : new SidecarPassword(
+                        login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
     }
 
     private Optional<Secret> findCredentialsSecret(NodeSetNames names, NodeUser user) {
@@ -318,10 +323,12 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::caBundle).orElse("");
         Secret wanted = namespaceOf(login.user())
-                .map(namespace ->
-                        withoutInstanceLabel(login.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
-                .orElseGet(() ->
-                        withOwner(set, login.desiredSecret(names.setName(), names.namespace(), names.credentialsSecretName(), authorities)));
+                .map(namespace -> withoutInstanceLabel(
+                        login.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
+                .orElseGet(() -> withOwner(
+                        set,
+                        login.desiredSecret(
+                                names.setName(), names.namespace(), names.credentialsSecretName(), authorities)));
         try {
             store.write(login.secret(), wanted);
         } catch (SecretConflictException _) {
@@ -358,7 +365,8 @@ final class NodeSetSecrets {
                         namespaceOf(login.user()).isEmpty() && !login.password().isEmpty())
                 .flatMap(login -> login.secret().stream());
         return Stream.concat(
-                        Optional.ofNullable(lastFilesBySetUid.get(set.getMetadata().getUid()))
+                        Optional.ofNullable(
+                                lastFilesBySetUid.get(set.getMetadata().getUid()))
                                 .flatMap(NodeFiles::tls)
                                 .map(Tls::caBundle)
                                 .stream(),
@@ -368,11 +376,12 @@ final class NodeSetSecrets {
                 .toList();
     }
 
-    private void recordRotationEvents(RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
+    private void recordRotationEvents(
+            RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
         String deduplicationKey = Integer.toHexString(request.hashCode());
         boolean isRotationRequested = before.stream()
-                .anyMatch(
-                        login -> !login.password().isEmpty() && !login.rotationRequest().equals(request));
+                .anyMatch(login ->
+                        !login.password().isEmpty() && !login.rotationRequest().equals(request));
         if (isRotationRequested && !request.isEmpty()) {
             events.normal(
                     set,

@@ -39,7 +39,8 @@ final class PendingLeaseBounds {
     /**
      * @param propagationTimeout how long kubelets may take to propagate a changed Secret to pods
      */
-    PendingLeaseBounds(KubernetesClient client, Quarantines.ActivePods pods, Clock wallClock, Duration propagationTimeout) {
+    PendingLeaseBounds(
+            KubernetesClient client, Quarantines.ActivePods pods, Clock wallClock, Duration propagationTimeout) {
         this.client = client;
         this.pods = pods;
         this.olderPodLeaseWaits = new LeaseExpiryWait(System::nanoTime, pods::cacheOutageCount);
@@ -54,7 +55,8 @@ final class PendingLeaseBounds {
      *
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    LeaseBounds advance(LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration maxLeaseDuration) {
+    LeaseBounds advance(
+            LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration maxLeaseDuration) {
         Map<String, List<Secret>> secrets = cached.stream()
                 .collect(Collectors.groupingBy(secret -> secret.getMetadata().getNamespace()));
         Map<String, List<Pod>> activePods = pods.listCached()
@@ -63,9 +65,12 @@ final class PendingLeaseBounds {
         namespaces.forEach((uid, namespace) -> {
             LeaseBound bound = before.bounds()
                     .getOrDefault(uid, newPendingBound())
-                    .atLeast(new PublishedLockFiles(secrets.getOrDefault(namespace, List.of())).requiredQuarantine(uid, maxLeaseDuration));
+                    .atLeast(new PublishedLockFiles(secrets.getOrDefault(namespace, List.of()))
+                            .requiredQuarantine(uid, maxLeaseDuration));
             Optional<Instant> until = bound.pendingUntil();
-            if (until.isPresent() && haveOlderLeasesExpired(uid, until.get(), activePods.getOrDefault(namespace, List.of()), maxLeaseDuration)) {
+            if (until.isPresent()
+                    && haveOlderLeasesExpired(
+                            uid, until.get(), activePods.getOrDefault(namespace, List.of()), maxLeaseDuration)) {
                 bound = confirmPendingBound(namespace, uid, bound, maxLeaseDuration);
             }
             if (bound.duration().compareTo(maxLeaseDuration) < 0) {
@@ -76,7 +81,8 @@ final class PendingLeaseBounds {
     }
 
     private LeaseBound newPendingBound() {
-        Instant until = wallClock.instant().plus(propagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
+        Instant until =
+                wallClock.instant().plus(propagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
         return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 
@@ -92,10 +98,12 @@ final class PendingLeaseBounds {
      * Confirms a pending bound by listing pods and lock files from the API server. The informer caches may be stale, or
      * may no longer cover the namespace. Returns the bound unchanged if it cannot be confirmed.
      */
-    private LeaseBound confirmPendingBound(String namespace, String uid, LeaseBound pending, Duration maxLeaseDuration) {
+    private LeaseBound confirmPendingBound(
+            String namespace, String uid, LeaseBound pending, Duration maxLeaseDuration) {
         olderPodLeaseWaits.remove(uid);
         try {
-            if (hasPodCreatedBefore(pods.listFromApiServer(namespace), pending.pendingUntil().orElseThrow())) {
+            if (hasPodCreatedBefore(
+                    pods.listFromApiServer(namespace), pending.pendingUntil().orElseThrow())) {
                 return pending;
             }
             Duration needed = pending.atLeast(

@@ -92,7 +92,8 @@ public final class Quarantines {
     boolean isBoundTooLow(RedisNodeSet set, String uid, PublishedLockFiles files) {
         Duration needed = files.requiredQuarantine(uid, maxLeaseDuration(set));
         LeaseBounds bounds = store.read(set);
-        boolean isBoundTooLow = !bounds.raisedTo(Map.of(uid, needed), maxLeaseDuration(set)).equals(bounds);
+        boolean isBoundTooLow =
+                !bounds.raisedTo(Map.of(uid, needed), maxLeaseDuration(set)).equals(bounds);
         if (isBoundTooLow) {
             queuedRaises.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
         }
@@ -103,8 +104,8 @@ public final class Quarantines {
         Map<String, Duration> others = Map.copyOf(queuedRaises);
         others.forEach(queuedRaises::remove);
         Map<String, Duration> own = Map.of(uid, files.requiredQuarantine(uid, maxLeaseDuration(set)));
-        lastKnownBounds =
-                store.update(set, before -> before.raisedTo(others, maxLeaseDuration(set)).raisedTo(own, maxLeaseDuration(set)));
+        lastKnownBounds = store.update(
+                set, before -> before.raisedTo(others, maxLeaseDuration(set)).raisedTo(own, maxLeaseDuration(set)));
     }
 
     /**
@@ -131,7 +132,8 @@ public final class Quarantines {
      */
     void reconcileBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
-            lastKnownBounds = store.update(set, before -> pendingBounds.advance(before, namespaces, cached, maxLeaseDuration(set)));
+            lastKnownBounds = store.update(
+                    set, before -> pendingBounds.advance(before, namespaces, cached, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
             lastKnownBounds = LeaseBounds.NONE;
             log.atWarn()
@@ -153,7 +155,8 @@ public final class Quarantines {
             public CompletionStage<Bound> readBound() {
                 return inBackground(() -> {
                     String namespace = namespaces.get(uid);
-                    Duration bound = namespace == null ? readMaxBound(set, namespaces) : readNamespaceBound(set, uid, namespace);
+                    Duration bound =
+                            namespace == null ? readMaxBound(set, namespaces) : readNamespaceBound(set, uid, namespace);
                     return new Bound(Collections.max(List.of(bound, MIN_QUARANTINE)), trustsWallClocks);
                 });
             }
@@ -188,8 +191,10 @@ public final class Quarantines {
             if (hasPausedLock(namespace)) {
                 return maxLeaseDuration(set);
             }
-            Duration published = PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
-            return Collections.max(List.of(published, store.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
+            Duration published =
+                    PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
+            return Collections.max(
+                    List.of(published, store.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
             readPermits.release();
         }

@@ -31,7 +31,8 @@ final class RedisLoadMonitor implements AutoCloseable {
     private volatile Optional<ResourceShortage> shortage = Optional.empty();
     private int pollsWithoutShortage;
 
-    private record MonitoredNodes(NodeSet nodes, Optional<NodeResolver> resolver, List<NodeUser> users, Runnable onChange) {}
+    private record MonitoredNodes(
+            NodeSet nodes, Optional<NodeResolver> resolver, List<NodeUser> users, Runnable onChange) {}
 
     void startMonitoring(NodeSet nodes, Optional<NodeResolver> resolver, List<NodeUser> users, Runnable onChange) {
         monitoredNodes = new MonitoredNodes(nodes, resolver, users, onChange);
@@ -44,10 +45,12 @@ final class RedisLoadMonitor implements AutoCloseable {
 
     private void poll() {
         MonitoredNodes current = Objects.requireNonNull(monitoredNodes);
-        Optional<ResourceShortage> found = ResourceShortage.of(load.check(current.nodes, current.resolver), current.users);
+        Optional<ResourceShortage> found =
+                ResourceShortage.of(load.check(current.nodes, current.resolver), current.users);
         pollsWithoutShortage = found.isPresent() ? 0 : pollsWithoutShortage + 1;
-        Optional<ResourceShortage> reported = found.or(() -> shortage.filter(
-                last -> last.condition().reason().equals(CapacityCondition.REASON_TOO_MANY_CONNECTIONS) && pollsWithoutShortage < CONNECTION_SHORTAGE_RETENTION_POLLS));
+        Optional<ResourceShortage> reported = found.or(() ->
+                shortage.filter(last -> last.condition().reason().equals(CapacityCondition.REASON_TOO_MANY_CONNECTIONS)
+                        && pollsWithoutShortage < CONNECTION_SHORTAGE_RETENTION_POLLS));
         if (!reported.equals(shortage)) {
             shortage = reported;
             current.onChange.run();

@@ -21,7 +21,8 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
             List<String> large = namespacesAtFault(
                     users,
                     user -> full.stream().anyMatch(load -> load.overQuota().contains(user.uid())));
-            boolean blocksAllNamespaces = full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
+            boolean blocksAllNamespaces =
+                    full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
             String message = "the memory of the cluster's Redis is used up" + blameClause(large)
                     + (blocksAllNamespaces ? ", and no lock can be acquired" : ", and other locks use its reserve")
                     + "; write fewer keys, or raise clusterNodeSet.resources.limits.memory of the chart";
@@ -38,7 +39,10 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
         return loads.stream()
                 .filter(Load::lacksConnections)
                 .findAny()
-                .map(_ -> new ResourceShortage(new CapacityCondition(CapacityCondition.REASON_TOO_MANY_CONNECTIONS, message), List.of(), false));
+                .map(_ -> new ResourceShortage(
+                        new CapacityCondition(CapacityCondition.REASON_TOO_MANY_CONNECTIONS, message),
+                        List.of(),
+                        false));
     }
 
     private static List<String> namespacesAtFault(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
@@ -60,6 +64,7 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
     NodeSetResolution.Ready applyTo(NodeSetResolution.Ready nodes, String namespace) {
         return blocksAllNamespaces || blockedNamespaces.contains(namespace)
                 ? new NodeSetResolution.Ready(nodes.nodes(), false, condition.message())
-                : new NodeSetResolution.Ready(nodes.nodes(), nodes.hasQuorum(), nodes.summary() + "; " + condition.message());
+                : new NodeSetResolution.Ready(
+                        nodes.nodes(), nodes.hasQuorum(), nodes.summary() + "; " + condition.message());
     }
 }

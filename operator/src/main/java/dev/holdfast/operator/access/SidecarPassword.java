@@ -28,7 +28,8 @@ import java.util.TreeMap;
  * @param rotationRequest the value of the rotation annotation that led to this password; empty if there was none
  * @param passwordSince when the password was written to the Secret
  */
-record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, String rotationRequest, Instant passwordSince) {
+record SidecarPassword(
+        NodeUser user, Optional<Secret> secret, String password, String rotationRequest, Instant passwordSince) {
 
     private static final String ROTATION_REQUEST_ANNOTATION = "holdfast.dev/rotate-credentials";
     /** The data key under which Secrets of compatibility format 0 stored the rotation request. */
@@ -47,7 +48,8 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
                 secret,
                 secret.map(it -> SecretStore.decodedValue(it, PASSWORD)).orElse(""),
                 secret.map(SidecarPassword::rotationRequest).orElse(""),
-                secret.flatMap(it -> SecretStore.instantAnnotation(it, PASSWORD_SINCE_ANNOTATION)).orElse(Instant.EPOCH));
+                secret.flatMap(it -> SecretStore.instantAnnotation(it, PASSWORD_SINCE_ANNOTATION))
+                        .orElse(Instant.EPOCH));
     }
 
     /** Returns a copy that ignores the password in the Secret, so that the Redis nodes never accept it. */
@@ -72,7 +74,9 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
         boolean isAccepted = !password.isEmpty() && (hashes.isEmpty() || hashes.contains(NodeUser.hash(password)));
         // Postpone a rotation at the password limit, because it would evict a password that some sidecars may have just
         // received.
-        boolean isDue = !requestedRotation.isEmpty() && !requestedRotation.equals(rotationRequest) && hashes.size() < MAX_PASSWORDS;
+        boolean isDue = !requestedRotation.isEmpty()
+                && !requestedRotation.equals(rotationRequest)
+                && hashes.size() < MAX_PASSWORDS;
         if (!isAccepted || isDue) {
             return withNewPassword(requestedRotation, now);
         }
@@ -80,7 +84,12 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
         // future.
         boolean hasPropagated = Duration.between(passwordSince, now).abs().compareTo(propagationTimeout) >= 0;
         return hashes.isEmpty() || hasPropagated
-                ? new SidecarPassword(userWithPasswordHashes(List.of(NodeUser.hash(password))), secret, password, rotationRequest, passwordSince)
+                ? new SidecarPassword(
+                        userWithPasswordHashes(List.of(NodeUser.hash(password))),
+                        secret,
+                        password,
+                        rotationRequest,
+                        passwordSince)
                 : this;
     }
 

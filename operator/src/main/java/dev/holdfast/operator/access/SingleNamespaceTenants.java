@@ -19,7 +19,8 @@ import java.util.stream.Collectors;
  * The tenants of a node set that serves only its own namespace. All sidecars share one Redis user, and use the set
  * itself instead of a logical set.
  */
-record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
+record SingleNamespaceTenants(
+        RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
         implements Tenants {
 
     private static final String REDIS_USER_NAME = "holdfast";
@@ -37,7 +38,9 @@ record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, Informer
                 .flatMap(user -> user.passwordHashes().stream())
                 .toList();
         return record.withUsersAndFunctions(
-                List.of(new NodeUser(REDIS_USER_NAME, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)), "");
+                List.of(new NodeUser(
+                        REDIS_USER_NAME, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)),
+                "");
     }
 
     @Override
@@ -76,7 +79,9 @@ record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, Informer
             case 0 -> "";
             case 1 -> "lock " + named + " uses it";
             default ->
-                "locks " + named + (names.size() > MAX_LISTED_LOCKS ? " and " + (names.size() - MAX_LISTED_LOCKS) + " more" : "") + " use it";
+                "locks " + named
+                        + (names.size() > MAX_LISTED_LOCKS ? " and " + (names.size() - MAX_LISTED_LOCKS) + " more" : "")
+                        + " use it";
         };
     }
 

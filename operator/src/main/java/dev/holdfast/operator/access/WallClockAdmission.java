@@ -23,6 +23,7 @@ final class WallClockAdmission {
 
     /** Keeps its released name, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
+
     private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(1);
 
     private final LeaseBoundsStore store;
@@ -49,7 +50,9 @@ final class WallClockAdmission {
         long now = nanoClock.getAsLong();
         Duration maxLeaseDuration = set.getSpec().maxLeaseDuration();
         synchronized (this) {
-            if (lastDecision == null || now - lastDecision.decidedAtNanos >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
+            if (lastDecision == null
+                    || now - lastDecision.decidedAtNanos
+                            >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
                 boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryRecordAdmission(set, maxLeaseDuration);
                 lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }

@@ -16,7 +16,8 @@ import java.util.stream.Stream;
  *
  * @param resourceTypes the comma-separated resource types, in the form that kubectl accepts
  */
-public record AdoptionPermission(HasMetadata owner, String resourceTypes, List<String> objectNames, String operatorNamespace) {
+public record AdoptionPermission(
+        HasMetadata owner, String resourceTypes, List<String> objectNames, String operatorNamespace) {
 
     public static AdoptionPermission of(DistributedLock lock, String operatorNamespace) {
         return new AdoptionPermission(
@@ -30,8 +31,12 @@ public record AdoptionPermission(HasMetadata owner, String resourceTypes, List<S
         NodeSetNames names = NodeSetNames.of(set);
         Stream<String> nodes =
                 IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::nodeName);
-        Stream<String> others =
-                Stream.of(names.setWideObjectName(), names.nodeFilesSecretName(), names.backupSecretName(), names.credentialsSecretName(), names.tlsSecretName());
+        Stream<String> others = Stream.of(
+                names.setWideObjectName(),
+                names.nodeFilesSecretName(),
+                names.backupSecretName(),
+                names.credentialsSecretName(),
+                names.tlsSecretName());
         return new AdoptionPermission(
                 set,
                 "secrets,statefulsets.apps,poddisruptionbudgets.policy,networkpolicies.networking.k8s.io",

@@ -85,11 +85,12 @@ public final class ApplyErrors {
     }
 
     private void recordRefusal(String kind, KubernetesClientException e) {
-        String serverMessage = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
+        String serverMessage =
+                e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
         // Check the reason, because code 409 is also returned if one of the operator's own objects has changed since it
         // was cached.
-        boolean isTaken =
-                e.getStatus() != null && ALREADY_EXISTS_REASON.equals(e.getStatus().getReason());
+        boolean isTaken = e.getStatus() != null
+                && ALREADY_EXISTS_REASON.equals(e.getStatus().getReason());
         lacksAdoptionPermission |= AdoptionPermission.isReportedMissing(String.valueOf(serverMessage));
         String message = kind
                 + (TRANSIENT_STATUS_CODES.contains(e.getCode())
@@ -113,7 +114,8 @@ public final class ApplyErrors {
 
     private void add(String message) {
         if (messages.size() < MAX_MESSAGES) {
-            messages.add(message.length() > MAX_MESSAGE_CHARS ? message.substring(0, MAX_MESSAGE_CHARS) + '…' : message);
+            messages.add(
+                    message.length() > MAX_MESSAGE_CHARS ? message.substring(0, MAX_MESSAGE_CHARS) + '…' : message);
         }
     }
 

@@ -53,7 +53,8 @@ public final class EventRecorder {
      * Records a Warning Event with a second object in its {@code related} field, so that programs need not parse the
      * message to find that object.
      */
-    public void warning(HasMetadata involvedObject, HasMetadata related, String reason, String deduplicationKey, String message) {
+    public void warning(
+            HasMetadata involvedObject, HasMetadata related, String reason, String deduplicationKey, String message) {
         createEvent(involvedObject, reference(related), "Warning", reason, deduplicationKey, message);
     }
 

@@ -37,7 +37,16 @@ public final class Labels {
 
     public static Map<String, String> ofNode(String set, int nodeIndex) {
         return Map.of(
-                MANAGED_BY, MANAGED_BY_VALUE, NAME, NODE_SET_APP_NAME, INSTANCE, set, NODE_SET, set, SLOT, Integer.toString(nodeIndex));
+                MANAGED_BY,
+                MANAGED_BY_VALUE,
+                NAME,
+                NODE_SET_APP_NAME,
+                INSTANCE,
+                set,
+                NODE_SET,
+                set,
+                SLOT,
+                Integer.toString(nodeIndex));
     }
 
     public static Map<String, String> ofLock(String lock) {

@@ -61,7 +61,8 @@ public final class LeaseExpiryWait {
         long now = nanoClock.getAsLong();
         Wait before = waits.get(key);
         long outagesNow = cacheOutageCount.getAsLong();
-        long startedAtNanos = before == null || before.cacheOutageCount != outagesNow ? now : before.startedAtNanos.orElse(now);
+        long startedAtNanos =
+                before == null || before.cacheOutageCount != outagesNow ? now : before.startedAtNanos.orElse(now);
         waits.put(key, new Wait(OptionalLong.of(startedAtNanos), now, outagesNow));
         return now - startedAtNanos >= (long) (maxLeaseDuration.toNanos() * CLOCK_DRIFT_FACTOR);
     }

@@ -67,7 +67,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
         static AppliedState of(HasMetadata found, HasMetadata wanted, Context<?> context) {
             String json = context.getClient().getKubernetesSerialization().asJson(wanted);
-            return new AppliedState(found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
+            return new AppliedState(
+                    found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
         }
     }
 
@@ -111,8 +112,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     protected InformerEventSource<R, P> createEventSource(EventSourceContext<P> context) {
         SecondaryToPrimaryMapper<R> byOwner =
                 getSecondaryToPrimaryMapper(context).orElseThrow();
-        String kind =
-                context.getPrimaryResourceClass() == DistributedLock.class ? Labels.LOCK_APP_NAME : Labels.NODE_SET_APP_NAME;
+        String kind = context.getPrimaryResourceClass() == DistributedLock.class
+                ? Labels.LOCK_APP_NAME
+                : Labels.NODE_SET_APP_NAME;
         return new OwnerAwareEventSource<>(
                 informerConfigurationBuilder(context)
                         .withName(name())
@@ -140,7 +142,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         addReferenceHandlingMetadata(wanted, owner);
         AppliedState current = AppliedState.of(found, wanted, context);
         synchronized (lastAppliedByUid) {
-            return Result.computed(current.equals(lastAppliedByUid.get(found.getMetadata().getUid())), wanted);
+            return Result.computed(
+                    current.equals(lastAppliedByUid.get(found.getMetadata().getUid())), wanted);
         }
     }
 

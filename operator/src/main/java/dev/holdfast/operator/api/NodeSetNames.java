@@ -76,7 +76,8 @@ public record NodeSetNames(String setName, String namespace) {
      */
     public List<String> certificateDnsNames(int nodeCount) {
         return Stream.concat(
-                        IntStream.range(0, nodeCount).mapToObj(nodeIndex -> nodeName(nodeIndex) + '.' + namespace + ".svc"),
+                        IntStream.range(0, nodeCount)
+                                .mapToObj(nodeIndex -> nodeName(nodeIndex) + '.' + namespace + ".svc"),
                         Stream.of("localhost"))
                 .toList();
     }
@@ -132,12 +133,16 @@ public record NodeSetNames(String setName, String namespace) {
         if (nodeSet.getSpec().external() == null) {
             return of(nodeSet).nodeName(nodeIndex);
         }
-        return namedNodes(nodeSet).keySet().stream().skip(nodeIndex).findFirst().orElseGet(() -> Integer.toString(nodeIndex));
+        return namedNodes(nodeSet).keySet().stream()
+                .skip(nodeIndex)
+                .findFirst()
+                .orElseGet(() -> Integer.toString(nodeIndex));
     }
 
     /** Whether a cluster is a witness: it hosts one of the set's Redis nodes, but none of its locks. */
     public static boolean isWitness(RedisNodeSet nodeSet, String cluster) {
-        return namedNodes(nodeSet).containsKey(cluster) && !sharingClusters(nodeSet).contains(cluster);
+        return namedNodes(nodeSet).containsKey(cluster)
+                && !sharingClusters(nodeSet).contains(cluster);
     }
 
     /** Returns the addresses of a set's Redis nodes, ordered by node index. */

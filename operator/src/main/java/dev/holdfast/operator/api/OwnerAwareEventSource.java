@@ -16,7 +16,8 @@ import java.util.Map;
  * @param <R> the objects' kind
  * @param <P> the kind of the resources that own them
  */
-public final class OwnerAwareEventSource<R extends HasMetadata, P extends HasMetadata> extends InformerEventSource<R, P> {
+public final class OwnerAwareEventSource<R extends HasMetadata, P extends HasMetadata>
+        extends InformerEventSource<R, P> {
 
     /** The last indexed version of each object. A delete event may show the object with different owners. */
     private final Map<ResourceID, R> lastIndexedObjects = new HashMap<>();

@@ -51,8 +51,8 @@ public record SecretStore(
      */
     public Optional<Secret> readManaged(String namespace, String name) {
         return readAny(namespace, name, SecretView.CACHED)
-                .filter(secret ->
-                        Labels.MANAGED_BY_VALUE.equals(secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
+                .filter(secret -> Labels.MANAGED_BY_VALUE.equals(
+                        secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
     }
 
     /**
@@ -105,7 +105,9 @@ public record SecretStore(
             if (found == null) {
                 return NamespaceState.DELETED;
             }
-            return found.getMetadata().getDeletionTimestamp() == null ? NamespaceState.ACTIVE : NamespaceState.TERMINATING;
+            return found.getMetadata().getDeletionTimestamp() == null
+                    ? NamespaceState.ACTIVE
+                    : NamespaceState.TERMINATING;
         } catch (KubernetesClientException e) {
             if (e.getCode() == HTTP_FORBIDDEN) {
                 return NamespaceState.NOT_WATCHED;
@@ -151,7 +153,8 @@ public record SecretStore(
                     .update();
         } catch (KubernetesClientException e) {
             if (e.getCode() == HTTP_CONFLICT) {
-                throw new SecretConflictException("Secret " + edited.getMetadata().getName() + " has changed meanwhile", e);
+                throw new SecretConflictException(
+                        "Secret " + edited.getMetadata().getName() + " has changed meanwhile", e);
             }
             throw e;
         }

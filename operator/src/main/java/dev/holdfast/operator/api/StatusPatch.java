@@ -28,7 +28,10 @@ public final class StatusPatch {
      */
     public static void writeIfUnchanged(KubernetesClient client, HasMetadata resource, Object status) {
         String version = resource.getMetadata().getResourceVersion();
-        patch(client, resource, List.of(addOperation("/metadata/resourceVersion", version), addOperation("/status", status)));
+        patch(
+                client,
+                resource,
+                List.of(addOperation("/metadata/resourceVersion", version), addOperation("/status", status)));
     }
 
     private static void patch(KubernetesClient client, HasMetadata resource, List<Object> additions) {

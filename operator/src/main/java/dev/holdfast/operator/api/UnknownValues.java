@@ -56,7 +56,9 @@ public final class UnknownValues {
             @Override
             public JsonDeserializer<?> modifyDeserializer(
                     DeserializationConfig config, BeanDescription description, JsonDeserializer<?> deserializer) {
-                return CUSTOM_RESOURCE_CLASSES.contains(description.getBeanClass()) ? new AnnotatingDeserializer(deserializer) : deserializer;
+                return CUSTOM_RESOURCE_CLASSES.contains(description.getBeanClass())
+                        ? new AnnotatingDeserializer(deserializer)
+                        : deserializer;
             }
         });
     }
@@ -120,7 +122,8 @@ public final class UnknownValues {
          */
         @SuppressWarnings("unchecked")
         private static boolean recordUnknownValue(DeserializationContext context, String value) {
-            AtomicReference<String> unknown = (AtomicReference<String>) context.getAttribute(AnnotatingDeserializer.class);
+            AtomicReference<String> unknown =
+                    (AtomicReference<String>) context.getAttribute(AnnotatingDeserializer.class);
             if (unknown == null) {
                 return false;
             }
@@ -128,7 +131,9 @@ public final class UnknownValues {
                     context.getParser().getParsingContext().pathAsPointer().toString();
             int spec = path.lastIndexOf(SPEC_PATH_SEGMENT);
             if (spec >= 0) {
-                String shown = value.length() > MAX_SHOWN_VALUE_CHARS ? value.substring(0, MAX_SHOWN_VALUE_CHARS) + "..." : value;
+                String shown = value.length() > MAX_SHOWN_VALUE_CHARS
+                        ? value.substring(0, MAX_SHOWN_VALUE_CHARS) + "..."
+                        : value;
                 unknown.compareAndSet("", path.substring(spec + 1).replace('/', '.') + ' ' + shown);
             }
             return true;

@@ -56,7 +56,8 @@ public final class CertificateRenewal {
         try {
             authority = before.parseAuthority();
             X509Certificate leaf = before.verifiedLeaf(authority);
-            isLeafDue = isDueForRenewal(leaf, now) || !CertificateAuthority.dnsNames(leaf).containsAll(names);
+            isLeafDue = isDueForRenewal(leaf, now)
+                    || !CertificateAuthority.dnsNames(leaf).containsAll(names);
         } catch (GeneralSecurityException e) {
             if (!stored.isEmpty()) {
                 log.atWarn()

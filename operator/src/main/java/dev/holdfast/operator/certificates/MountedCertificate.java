@@ -52,7 +52,8 @@ public final class MountedCertificate extends ServingCertificate {
      * @param dnsName the DNS name by which the API server calls the webhook
      * @param certificateListener receives each new certificate, on a thread that may block
      */
-    public MountedCertificate(Path directory, String dnsName, InstantSource clock, Consumer<ChainAndKey> certificateListener) {
+    public MountedCertificate(
+            Path directory, String dnsName, InstantSource clock, Consumer<ChainAndKey> certificateListener) {
         this.directory = directory;
         this.dnsName = dnsName;
         this.clock = clock;
@@ -78,7 +79,8 @@ public final class MountedCertificate extends ServingCertificate {
             serve(loadedCertificate);
             lastProblem = "the mounted certificate has not changed";
             Duration life = Duration.between(loadedCertificate.notBefore(), loadedCertificate.notAfter());
-            boolean isRenewalOverdue = now.isAfter(loadedCertificate.notAfter().minus(life.dividedBy(OVERDUE_LIFETIME_DIVISOR)));
+            boolean isRenewalOverdue =
+                    now.isAfter(loadedCertificate.notAfter().minus(life.dividedBy(OVERDUE_LIFETIME_DIVISOR)));
             warnIfChanged(
                     isRenewalOverdue ? "it expires at " + loadedCertificate.notAfter() : "",
                     "the webhook's certificate should have been renewed by now");

@@ -73,7 +73,11 @@ public final class SelfManagedCertificate extends ServingCertificate {
     }
 
     /** @param certificateListener receives each new certificate, on a thread that may block */
-    public SelfManagedCertificate(KubernetesClient client, WebhookNames webhookNames, InstantSource clock, Consumer<ChainAndKey> certificateListener) {
+    public SelfManagedCertificate(
+            KubernetesClient client,
+            WebhookNames webhookNames,
+            InstantSource clock,
+            Consumer<ChainAndKey> certificateListener) {
         this.client = client;
         this.webhookNames = webhookNames;
         this.clock = clock;
@@ -88,8 +92,8 @@ public final class SelfManagedCertificate extends ServingCertificate {
     @Override
     Duration check() {
         Optional<MutatingWebhookConfiguration> configuration = readConfiguration();
-        StoredCertificates current =
-                loadOrRenew(configuration.map(SelfManagedCertificate::caBundleOf).orElse(""));
+        StoredCertificates current = loadOrRenew(
+                configuration.map(SelfManagedCertificate::caBundleOf).orElse(""));
         // Publish first, so that the API server trusts a new CA before the webhook presents a certificate from it.
         boolean published = configuration
                 .filter(found -> publishCaBundle(found, current.caBundle()))
@@ -166,8 +170,8 @@ public final class SelfManagedCertificate extends ServingCertificate {
                     .withName(SECRET_NAME)
                     .get();
             Map<String, String> texts = found == null ? Map.of() : decodeBase64(found);
-            StoredCertificates current =
-                    CertificateRenewal.renewIfDue(Purpose.WEBHOOK, texts, trusted, webhookNames.allDnsNames(), clock.instant());
+            StoredCertificates current = CertificateRenewal.renewIfDue(
+                    Purpose.WEBHOOK, texts, trusted, webhookNames.allDnsNames(), clock.instant());
             if (current.equals(StoredCertificates.of(texts)) || tryWriteSecret(found, current)) {
                 return current;
             }

@@ -32,7 +32,8 @@ public abstract sealed class ServingCertificate implements AutoCloseable
                 Duration next = checkAndLogFailure();
                 ensureWatching();
                 if (!closed.await(MIN_CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
-                        && checkRequests.tryAcquire(next.minus(MIN_CHECK_INTERVAL).toMillis(), TimeUnit.MILLISECONDS)) {
+                        && checkRequests.tryAcquire(
+                                next.minus(MIN_CHECK_INTERVAL).toMillis(), TimeUnit.MILLISECONDS)) {
                     checkRequests.drainPermits();
                 }
             }

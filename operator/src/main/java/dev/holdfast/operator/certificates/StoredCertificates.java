@@ -29,7 +29,8 @@ public record StoredCertificates(String caBundle, String caKey, String leaf, Str
 
     /** Returns the Secret's data as plain text, by key. */
     public Map<String, String> toSecretData() {
-        return Map.of(CA_BUNDLE_FILE, caBundle, CA_KEY_FILE, caKey, LEAF_CERTIFICATE_FILE, leaf, LEAF_KEY_FILE, leafKey);
+        return Map.of(
+                CA_BUNDLE_FILE, caBundle, CA_KEY_FILE, caKey, LEAF_CERTIFICATE_FILE, leaf, LEAF_KEY_FILE, leafKey);
     }
 
     ChainAndKey leafChainAndKey() {

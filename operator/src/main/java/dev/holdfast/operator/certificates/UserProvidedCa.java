@@ -50,8 +50,7 @@ public final class UserProvidedCa {
      * @param certificates the text of {@code ca.crt}. It has several certificates during a CA rotation
      * @param key the text of {@code ca.key}. The certificate that matches it is the one that signs
      */
-    public static UserProvidedCa read(String certificates, String key, Instant now)
-            throws UnusableAuthorityException {
+    public static UserProvidedCa read(String certificates, String key, Instant now) throws UnusableAuthorityException {
         List<X509Certificate> all = parseCertificates(certificates);
         PrivateKey signing = parsePrivateKey(key);
         // A CA that was renewed with the same key may be listed twice. Take the one that expires last.
@@ -106,7 +105,8 @@ public final class UserProvidedCa {
 
     /** Returns the CA's expiry time if that is within 30 days, and otherwise empty. */
     public Optional<Instant> expiryIfNear(Instant now) {
-        return Optional.of(authority.certificate().getNotAfter().toInstant()).filter(now.plus(EXPIRY_WARNING_PERIOD)::isAfter);
+        return Optional.of(authority.certificate().getNotAfter().toInstant())
+                .filter(now.plus(EXPIRY_WARNING_PERIOD)::isAfter);
     }
 
     /** Returns the signing CA's certificate, as PEM. */

@@ -30,7 +30,8 @@ final class ClientConnection extends LimitedConnection {
     /** Size of one read from the socket, which is the size of a TLS record. */
     private static final int READ_BUFFER_BYTES = 16 << 10;
 
-    private static final DecoderLimits DECODER_LIMITS = new DecoderLimits(READ_BUFFER_BYTES, 4 << 10, 8 << 10, MAX_HEADERS, false);
+    private static final DecoderLimits DECODER_LIMITS =
+            new DecoderLimits(READ_BUFFER_BYTES, 4 << 10, 8 << 10, MAX_HEADERS, false);
 
     /**
      * Size of the socket's receive buffer. Kernel buffers count toward the container's memory, and would otherwise grow

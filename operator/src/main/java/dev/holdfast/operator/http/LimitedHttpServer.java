@@ -57,7 +57,10 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     private final Supplier<Optional<SSLEngine>> tlsEngineFactory;
 
     private LimitedHttpServer(Vertx vertx, String name, Limits limits, Supplier<Optional<SSLEngine>> tlsEngineFactory) {
-        super(vertx, new ConnectionLimits(limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.stepTimeout()));
+        super(
+                vertx,
+                new ConnectionLimits(
+                        limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.stepTimeout()));
         this.name = name;
         this.tlsEngineFactory = tlsEngineFactory;
     }
@@ -77,7 +80,8 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
      */
     public static HttpServer withTls(
             Vertx vertx, String name, Limits limits, Supplier<SSLEngine> tlsEngineFactory, Consumer<Exchange> handler) {
-        return new LimitedHttpServer(vertx, name, limits, () -> Optional.of(tlsEngineFactory.get())).createServer(vertx, handler);
+        return new LimitedHttpServer(vertx, name, limits, () -> Optional.of(tlsEngineFactory.get()))
+                .createServer(vertx, handler);
     }
 
     /**
@@ -109,7 +113,8 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     protected ClientConnection evictBufferedBytes(SequencedCollection<ClientConnection> candidates) {
         warnRateLimited("too many bytes under way");
         ClientConnection chosen = chooseConnectionToEvict(candidates, ClientConnection::bufferedBytes);
-        chosen.freeBufferedBytes(503, "requests of more than " + limits.maxBufferedBytes() + " bytes are under way; try again");
+        chosen.freeBufferedBytes(
+                503, "requests of more than " + limits.maxBufferedBytes() + " bytes are under way; try again");
         return chosen;
     }
 
@@ -132,11 +137,12 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         long now = System.nanoTime();
         Map<InetAddress, Long> usageByPeer = new HashMap<>();
         for (ClientConnection connection : candidates) {
-            int weight = connection.phaseAgeNanos(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
+            int weight =
+                    connection.phaseAgeNanos(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
             usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
         }
-        InetAddress heaviestPeer =
-                Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue()).getKey();
+        InetAddress heaviestPeer = Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue())
+                .getKey();
         return candidates.stream()
                 .filter(connection -> connection.peer().equals(heaviestPeer))
                 .max(Comparator.comparingLong(connection -> connection.phaseAgeNanos(now)))
@@ -148,7 +154,11 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
             log.atWarn()
                     .addKeyValue("port", name)
                     .addKeyValue("reason", reason)
-                    .addKeyValue("busiestPeer", chooseConnectionToEvict(openConnections(), _ -> 1).peer().getHostAddress())
+                    .addKeyValue(
+                            "busiestPeer",
+                            chooseConnectionToEvict(openConnections(), _ -> 1)
+                                    .peer()
+                                    .getHostAddress())
                     .log("requests are refused; this is logged at most once a minute");
         }
     }

@@ -104,7 +104,8 @@ final class ClaimTracker {
      * @param slotCount the number of slots to read
      * @param reportsByPod the reports by pod name, for the pods that are expected to report any lease that they hold
      */
-    record ReportSnapshot(Duration leaseDuration, int slotCount, Set<ReportedClaim> claims, Map<String, PodReport> reportsByPod) {}
+    record ReportSnapshot(
+            Duration leaseDuration, int slotCount, Set<ReportedClaim> claims, Map<String, PodReport> reportsByPod) {}
 
     /**
      * Creates the state for one lock, continuing from what the operator's previous leader recorded.
@@ -134,19 +135,25 @@ final class ClaimTracker {
         for (Pod pod : pods.livePods()) {
             Map<Integer, Long> tokens = LockHolders.reportedTokens(pods.lock(), pod);
             if (!isLeaving(pods.lock(), pod) && !tokens.containsValue(0L)) {
-                reportsByPod.put(pod.getMetadata().getName(), new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
+                reportsByPod.put(
+                        pod.getMetadata().getName(),
+                        new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
             }
         }
         Map<String, PodReport> before = reportSnapshot.reportsByPod;
         suspectedStaleClaims.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
-        for (Set<String> names : List.of(suspectedUnreportedLeases.keySet(), unreportedHolders, lastRenewalNanos.keySet())) {
+        for (Set<String> names :
+                List.of(suspectedUnreportedLeases.keySet(), unreportedHolders, lastRenewalNanos.keySet())) {
             names.removeIf(pod -> !reportsByPod.containsKey(pod)
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
         reportSnapshot = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
-        return pods.contradictedBy(heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)), unreportedHolders, renewingUnreportedHolders());
+        return pods.contradictedBy(
+                heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
+                unreportedHolders,
+                renewingUnreportedHolders());
     }
 
     private Set<String> renewingUnreportedHolders() {
@@ -158,7 +165,9 @@ final class ClaimTracker {
      * changed.
      */
     synchronized boolean expireRenewals(long now) {
-        return lastRenewalNanos.values().removeIf(at -> now - at >= maxNanos(MIN_RENEWAL_LIFETIME, reportSnapshot.leaseDuration));
+        return lastRenewalNanos
+                .values()
+                .removeIf(at -> now - at >= maxNanos(MIN_RENEWAL_LIFETIME, reportSnapshot.leaseDuration));
     }
 
     /**
@@ -184,12 +193,14 @@ final class ClaimTracker {
         long interval = maxNanos(MIN_READ_INTERVAL, reportSnapshot.leaseDuration.dividedBy(2));
         long offset = Math.floorMod(nodeSet.set().hashCode() * 1_000_003L, interval);
         return Math.floorDiv(now + offset, interval) != Math.floorDiv(last + offset, interval)
-                || ((!suspectedStaleClaims.isEmpty() || !suspectedUnreportedLeases.isEmpty()) && hasGraceEnded(last, now));
+                || ((!suspectedStaleClaims.isEmpty() || !suspectedUnreportedLeases.isEmpty())
+                        && hasGraceEnded(last, now));
     }
 
     private boolean hasGraceEnded(long after, long now) {
         return Stream.concat(
-                        suspectedStaleClaims.values().stream(), suspectedUnreportedLeases.values().stream().map(UnreportedLease::confirmAtNanos))
+                        suspectedStaleClaims.values().stream(),
+                        suspectedUnreportedLeases.values().stream().map(UnreportedLease::confirmAtNanos))
                 .anyMatch(due -> due > after && due <= now);
     }
 
@@ -214,7 +225,9 @@ final class ClaimTracker {
         for (ReportedClaim claim : before.claims) {
             if (!reportSnapshot.claims.contains(claim) || !stored.hasEnded(claim.slot, claim.pod, claim.token)) {
                 suspectedStaleClaims.remove(claim);
-            } else if (suspectedStaleClaims.computeIfAbsent(claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration)) <= began) {
+            } else if (suspectedStaleClaims.computeIfAbsent(
+                            claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration))
+                    <= began) {
                 hasChanged |= confirmedStaleClaims.add(claim);
             }
         }
@@ -227,7 +240,8 @@ final class ClaimTracker {
         // A holder renews three times per lease duration, so half of that duration includes a renewal.
         long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, before.leaseDuration.dividedBy(2));
         for (var pod : unreported.entrySet()) {
-            UnreportedLease last = suspectedUnreportedLeases.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
+            UnreportedLease last =
+                    suspectedUnreportedLeases.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
             suspectedUnreportedLeases.put(pod.getKey(), new UnreportedLease(last.confirmAtNanos, pod.getValue()));
             if (last.sequenceNumberSum != pod.getValue()) {
                 lastRenewalNanos.put(pod.getKey(), now);
@@ -251,7 +265,9 @@ final class ClaimTracker {
             Optional<LockEntriesSnapshot.StoredLease> lease = stored.lease(slot);
             String pod = lease.map(it -> podsByHolder.get(it.holder())).orElse("");
             PodReport report = before.reportsByPod.get(pod);
-            if (report != null && report.equals(reportSnapshot.reportsByPod.get(pod)) && !report.tokens.containsKey(slot)) {
+            if (report != null
+                    && report.equals(reportSnapshot.reportsByPod.get(pod))
+                    && !report.tokens.containsKey(slot)) {
                 unreported.merge(pod, lease.orElseThrow().renewalSequence(), Long::sum);
             }
         }

@@ -99,7 +99,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         ClaimTracker tracker = trackers.get(id);
         if (tracker == null || !tracker.nodeSet.equals(used.get())) {
             tracker = new ClaimTracker(
-                    used.get(), DegradedCondition.podsListedAsNotReporting(lock), rest.renewingUnreportedHolders(), nanoClock.getAsLong());
+                    used.get(),
+                    DegradedCondition.podsListedAsNotReporting(lock),
+                    rest.renewingUnreportedHolders(),
+                    nanoClock.getAsLong());
         }
         LockHolders checked = tracker.compare(rest, lock.getSpec().leaseDuration(), slots);
         trackers.put(id, tracker);
@@ -181,7 +184,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     private void readBatch(ResourceID id, List<PendingRead> pendingReads) {
-        Optional<RedisNodeSet> set = pendingReads.isEmpty() || !isRunning() ? Optional.empty() : nodeSetLookup.apply(id);
+        Optional<RedisNodeSet> set =
+                pendingReads.isEmpty() || !isRunning() ? Optional.empty() : nodeSetLookup.apply(id);
         if (set.filter(ClaimVerifier::mayHaveQuorum).isEmpty()) {
             return;
         }
@@ -191,7 +195,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         LockEntriesSnapshot entries = lockAdmin.readEntries(set.get(), slots);
         long now = nanoClock.getAsLong();
         for (PendingRead it : pendingReads) {
-            Optional<LockEntriesSnapshot.LockSlots> shown = entries.forLock(it.tracker.nodeSet.uid(), it.lock.getName());
+            Optional<LockEntriesSnapshot.LockSlots> shown =
+                    entries.forLock(it.tracker.nodeSet.uid(), it.lock.getName());
             if (shown.isPresent() && it.tracker.completeRead(it.reports, shown.get(), now) && isRunning()) {
                 propagateEvent(it.lock);
             }

@@ -106,8 +106,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
             return Optional.empty();
         }
         List<String> names = pods.livePods().stream()
-                .filter(pod ->
-                        pod.getMetadata().getDeletionTimestamp() == null && !LockHolders.hasReadinessGate(pods.lock(), pod))
+                .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null
+                        && !LockHolders.hasReadinessGate(pods.lock(), pod))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();
@@ -170,7 +170,9 @@ record DegradedCondition(String reason, String message, List<String> pods) {
         // Compare only the pods that the message names. If the CRD prunes degradedPods, the others would always seem
         // new.
         if (reason.equals(REASON_POD_NOT_REPORTING)
-                && !pods.stream().limit(ShardStatus.MAX_LISTED_PODS).allMatch(podsListedAsNotReporting(lock)::contains)) {
+                && !pods.stream()
+                        .limit(ShardStatus.MAX_LISTED_PODS)
+                        .allMatch(podsListedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }

@@ -78,13 +78,15 @@ public final class EndpointSync {
      * @return false if a lock could not be synced; a later call retries it
      */
     public boolean syncEndpoints() throws InterruptedException {
-        List<ChangedLock> changes = lockController.getEventSourceManager()
+        List<ChangedLock> changes = lockController
+                .getEventSourceManager()
                 .getControllerEventSource()
                 .list()
                 // Shard owners have neither a holder label nor a Service.
                 .filter(lock -> lock.getSpec().mode() != Mode.Shards)
                 .flatMap(lock -> detectChange(lock).stream())
-                .sorted(Comparator.comparing((ChangedLock changedLock) -> failureCounts.getOrDefault(changedLock.uid(), 0))
+                .sorted(Comparator.comparing(
+                                (ChangedLock changedLock) -> failureCounts.getOrDefault(changedLock.uid(), 0))
                         .thenComparing(changedLock -> !changedLock.hasHolderChanged))
                 .limit(BATCH_SIZE)
                 .toList();

@@ -34,7 +34,8 @@ final class HandOverTimeoutCondition {
                     TYPE,
                     false,
                     "SidecarsIgnoreIt",
-                    "the sidecars of these pods ignore " + field + ", and wait for 30s: " + ShardStatus.joinAbbreviated(ignoring)
+                    "the sidecars of these pods ignore " + field + ", and wait for 30s: "
+                            + ShardStatus.joinAbbreviated(ignoring)
                             + "; a new setting needs up to two minutes; if they stay here, restart the pods, or run"
                             + " kubectl holdfast upgrade");
         }

@@ -43,8 +43,11 @@ record HolderStatus(
 
     @Override
     public String formatHeldBy(List<Holder> everywhere) {
-        String named = everywhere.stream().limit(MAX_LISTED_PODS).map(Holder::pod).collect(joining(","));
-        return everywhere.size() > MAX_LISTED_PODS ? named + " and " + (everywhere.size() - MAX_LISTED_PODS) + " more" : named;
+        String named =
+                everywhere.stream().limit(MAX_LISTED_PODS).map(Holder::pod).collect(joining(","));
+        return everywhere.size() > MAX_LISTED_PODS
+                ? named + " and " + (everywhere.size() - MAX_LISTED_PODS) + " more"
+                : named;
     }
 
     @Override
@@ -57,7 +60,10 @@ record HolderStatus(
         } else {
             String slots = pods.leases().size() + " of " + lock.getSpec().holders() + " slots are held";
             conditions.set(
-                    "Held", true, "Held", hasSlots() ? slots : describeHolder(holders().getFirst()));
+                    "Held",
+                    true,
+                    "Held",
+                    hasSlots() ? slots : describeHolder(holders().getFirst()));
         }
         preferred.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
@@ -68,10 +74,12 @@ record HolderStatus(
 
     @Override
     public void beforeWrite(EventRecorder events, HolderChanges holderChanges) {
-        holderChanges.acquired()
-                .forEach(
-                        holder -> events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), describeHolder(holder)));
-        holderChanges.released()
+        holderChanges
+                .acquired()
+                .forEach(holder ->
+                        events.normal(lock, "Acquired", Long.toString(holder.fencingToken()), describeHolder(holder)));
+        holderChanges
+                .released()
                 .forEach(holder -> events.normal(
                         lock,
                         "Released",

@@ -8,8 +8,8 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.handover.CordonedNodeEventSource;
-import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
@@ -88,8 +88,9 @@ final class LockEventSources {
                 context);
         podInformer = pods;
         var informer = context.getControllerConfiguration().getInformerConfig();
-        Set<String> namespaces =
-                informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSetSettings.watchedNamespaces(informer.getNamespaces());
+        Set<String> namespaces = informer.watchAllNamespaces()
+                ? informer.getNamespaces()
+                : nodeSetSettings.watchedNamespaces(informer.getNamespaces());
         InformerEventSource<RedisNodeSet, DistributedLock> sets = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
@@ -145,7 +146,8 @@ final class LockEventSources {
     }
 
     private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {
-        return pods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName())).flatMap(pod -> locksOf(pod).stream());
+        return pods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName()))
+                .flatMap(pod -> locksOf(pod).stream());
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {

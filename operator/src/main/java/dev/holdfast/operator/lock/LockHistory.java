@@ -36,7 +36,8 @@ final class LockHistory {
      * @param previousHolders the holders in the previous status
      * @param holders the current holders
      */
-    static List<Turn> next(List<Turn> before, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
+    static List<Turn> next(
+            List<Turn> before, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
         LockHistory history = new LockHistory(before, previousHolders, endReasons);
         if (before.isEmpty()) {
             history.startTerms(previousHolders); // An older operator writes holders, but no history.

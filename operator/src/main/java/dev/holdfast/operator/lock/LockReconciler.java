@@ -13,9 +13,9 @@ import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.watches.WatchTracker;
@@ -109,14 +109,15 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
                 new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine, nodeSets.sidecarImage()),
-                new HandoverRequester(client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
+                new HandoverRequester(
+                        client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),
                 new VolumeRefresher(patches, wallClock),
                 new OutageTimers(nanoClock),
                 new LockStatusWriter(client, events, wallClock),
                 new WaitingPodNotifier(
-                        (pod, message) ->
-                                events.normal(pod, WaitingPodNotifier.EVENT_REASON, Long.toString(wallClock.millis()), message),
+                        (pod, message) -> events.normal(
+                                pod, WaitingPodNotifier.EVENT_REASON, Long.toString(wallClock.millis()), message),
                         nanoClock));
     }
 
@@ -145,7 +146,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     /** The number of pods that name a lock but run without their sidecar. */
     public int countPodsWithoutSidecar() {
-        return Math.toIntExact(eventSources.pods()
+        return Math.toIntExact(eventSources
+                .pods()
                 .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
                 .count());
     }
@@ -186,7 +188,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
-        return Stream.concat(dependencies.objects().eventSources(context).stream(), eventSources.prepare(context).stream())
+        return Stream.concat(
+                        dependencies.objects().eventSources(context).stream(), eventSources.prepare(context).stream())
                 .toList();
     }
 
@@ -200,7 +203,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * not exist. Reads only the cache, so it returns false until the cache has synced. Thread-safe.
      */
     public boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        List<Pod> living = LockHolders.of(lock, eventSources.podsOf(namespace, lock)).livePods();
+        List<Pod> living =
+                LockHolders.of(lock, eventSources.podsOf(namespace, lock)).livePods();
         String note = lock + '=' + PodContract.CLUSTER_NODE_SET;
         return !living.isEmpty()
                 && living.stream()

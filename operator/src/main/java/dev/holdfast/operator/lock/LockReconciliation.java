@@ -11,15 +11,15 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
-import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
-import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
+import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -114,15 +114,16 @@ final class LockReconciliation {
         this.secret = context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
                 .findAny();
-        this.configuration =
-                secret.map(it -> SecretStore.decodedValue(it, LockFile.name(name))).filter(text -> !text.isEmpty());
+        this.configuration = secret.map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
+                .filter(text -> !text.isEmpty());
         this.ownedConfiguration = secret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : configuration;
         this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.findLock(it, name));
     }
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> knownSets) {
-        Optional<Waiting> sharedSetNotNamed = dependencies.nodeSetSelector.checkSharedSetIsNamed(lock, ownedConfiguration.isEmpty(), knownSets);
+        Optional<Waiting> sharedSetNotNamed =
+                dependencies.nodeSetSelector.checkSharedSetIsNamed(lock, ownedConfiguration.isEmpty(), knownSets);
         LockHolders earlier = LockHolders.of(name, cachedPods());
         LockLayout lockLayout = chooseLayout(earlier, sharedSetNotNamed);
         if (LockReconciler.isMigrating(lock) && !lockLayout.isMigrating()) {
@@ -137,30 +138,48 @@ final class LockReconciliation {
         if (lock.getSpec().mode() == Mode.Shards) {
             // The sidecars rebalance shards by themselves. A lock with shards has no Service, and clusters cannot share
             // it.
-            LockLayout effectiveLayout = pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
-            LockHolders owners =
-                    checkClaims(ShardClaims.of(lock, effectiveLayout.shards(), cachedPods()), effectiveLayout.shards(), nodes, knownSets);
-            CrossClusterStatus across = CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
+            LockLayout effectiveLayout =
+                    pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
+            LockHolders owners = checkClaims(
+                    ShardClaims.of(lock, effectiveLayout.shards(), cachedPods()),
+                    effectiveLayout.shards(),
+                    nodes,
+                    knownSets);
+            CrossClusterStatus across =
+                    CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
             applyObjects(effectiveLayout, owners, across);
-            pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
-            refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
-            PauseController.PauseStatus pauseStatus = dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, owners);
-            boolean isWritten = writeStatus(nodes, owners, across, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
+            pause.ifPresent(
+                    it -> errors.runRequired("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
+            refreshSidecarVolumes(
+                    nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
+            PauseController.PauseStatus pauseStatus =
+                    dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, owners);
+            boolean isWritten =
+                    writeStatus(nodes, owners, across, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
             resumeUnlessPaused(nodes, owners, isPaused, pause, isWritten);
         } else {
             LockHolders holders = readHolders(nodes, knownSets);
-            CrossClusterStatus across = CrossClusterStatus.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, sharedSetNotNamed);
+            CrossClusterStatus across = CrossClusterStatus.of(
+                    lock,
+                    dependencies.nodeSetSelector.clusterNameIfShared(nodeSet),
+                    sharedLock,
+                    holders,
+                    sharedSetNotNamed);
             applyObjects(lockLayout, holders, across);
             routeTraffic(
                     holders,
                     unreachableMarker(nodes),
-                    across.remoteHolder().isEmpty() && holders.isHandoverInProgress(lock, dependencies.wallClock.instant()));
+                    across.remoteHolder().isEmpty()
+                            && holders.isHandoverInProgress(lock, dependencies.wallClock.instant()));
             Succession succession = dependencies.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, pause);
-            refreshSidecarVolumes(nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedByOtherCluster()));
-            PauseController.PauseStatus pauseStatus = dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, holders);
-            HolderStatus status =
-                    new HolderStatus(lock, holders, across, pauseStatus, preferred, degradedCondition(succession, across));
+            refreshSidecarVolumes(
+                    nodes,
+                    () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedByOtherCluster()));
+            PauseController.PauseStatus pauseStatus =
+                    dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, holders);
+            HolderStatus status = new HolderStatus(
+                    lock, holders, across, pauseStatus, preferred, degradedCondition(succession, across));
             boolean isWritten = writeStatus(nodes, holders, across, status);
             notifyWaitingPods(holders);
             resumeUnlessPaused(nodes, holders, isPaused, pause, isWritten);
@@ -178,14 +197,23 @@ final class LockReconciliation {
         Integer shards = lock.getStatus() == null ? null : lock.getStatus().shards();
         if (lock.getSpec().mode() == Mode.Leader) {
             LockHolders holders = readHolders(unknown, knownSets);
-            CrossClusterStatus across =
-                    CrossClusterStatus.of(lock, dependencies.nodeSetSelector.clusterNameIfShared(nodeSet), sharedLock, holders, Optional.empty());
+            CrossClusterStatus across = CrossClusterStatus.of(
+                    lock,
+                    dependencies.nodeSetSelector.clusterNameIfShared(nodeSet),
+                    sharedLock,
+                    holders,
+                    Optional.empty());
             dependencies.objects.withdrawStaleClaims(holders, errors);
             routeTraffic(holders, Optional.empty(), false);
             Succession succession = dependencies.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, Optional.empty());
             HolderStatus status = new HolderStatus(
-                    lock, holders, across, PauseController.PauseStatus.NOT_PAUSED, preferred, degradedCondition(succession, across));
+                    lock,
+                    holders,
+                    across,
+                    PauseController.PauseStatus.NOT_PAUSED,
+                    preferred,
+                    degradedCondition(succession, across));
             dependencies.status.writeHolders(lock, holders, across, status);
         } else if (shards != null) {
             LockHolders owners = checkClaims(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, knownSets);
@@ -194,13 +222,17 @@ final class LockReconciliation {
             CrossClusterStatus across =
                     CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
             dependencies.status.writeHolders(
-                    lock, owners, across, new ShardStatus(lock, owners, lockLayout, PauseController.PauseStatus.NOT_PAUSED));
+                    lock,
+                    owners,
+                    across,
+                    new ShardStatus(lock, owners, lockLayout, PauseController.PauseStatus.NOT_PAUSED));
         }
         return STALE_CACHE_RETRY_DELAY;
     }
 
     private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
-        LockHolders reported = LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
+        LockHolders reported =
+                LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
         return checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
     }
 
@@ -226,7 +258,9 @@ final class LockReconciliation {
         NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, configuration);
         nodes = SharingRules.blockIfSharedSetNotNamed(nodes, sharedSetNotNamed, ownedConfiguration);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, ownedConfiguration);
-        nodes = SharingRules.isFirstConfigurationFor(nodes, ownedConfiguration) ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes) : nodes;
+        nodes = SharingRules.isFirstConfigurationFor(nodes, ownedConfiguration)
+                ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes)
+                : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
                 lock, configuration, secret.flatMap(LockResources::recordedMaxLeaseDuration), nodes, pods);
         lockLayout.requeueDelay().ifPresent(requeueDelays::add);
@@ -236,16 +270,19 @@ final class LockReconciliation {
     /** Releases the leases that the sidecars of terminated pods could not release. */
     private void releaseLeasesOfTerminatedPods(NodeSetResolution nodes) {
         if (nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum() && nodeSet.isPresent()) {
-            dependencies.terminatedPodLeases
+            dependencies
+                    .terminatedPodLeases
                     .drainTerminated(lock.getMetadata().getNamespace(), name)
-                    .forEach(ended -> dependencies.lockAdmin.releaseLeasesAsync(nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
+                    .forEach(ended -> dependencies.lockAdmin.releaseLeasesAsync(
+                            nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
         }
     }
 
     /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaims(
             LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
-        Optional<NodeSetInUse> used = NodeSetInUse.of(lock, nodes, configuration, reported, knownSets, dependencies.nodeSets);
+        Optional<NodeSetInUse> used =
+                NodeSetInUse.of(lock, nodes, configuration, reported, knownSets, dependencies.nodeSets);
         return dependencies.claimVerifier.check(lock, used, reported, slots);
     }
 
@@ -260,7 +297,8 @@ final class LockReconciliation {
      * @param isHandoverInProgress whether a hand-over is in progress, so that the previous holder keeps its endpoint briefly
      *     while there is no new one
      */
-    private void routeTraffic(LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandoverInProgress) {
+    private void routeTraffic(
+            LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandoverInProgress) {
         BiConsumer<LockHolders, List<Pod>> expose = (pods, targets) -> {
             if (isHandoverInProgress && targets.isEmpty()) {
                 requeueDelays.add(LockHolders.HANDOVER_GRACE_PERIOD);
@@ -269,7 +307,8 @@ final class LockReconciliation {
             }
         };
         if (lock.getSpec().mode() == Mode.Leader) {
-            dependencies.traffic
+            dependencies
+                    .traffic
                     .update(lock, holders, dependencies.wallClock.instant(), marker, expose)
                     .ifPresent(requeueDelays::add);
         } else {
@@ -293,7 +332,8 @@ final class LockReconciliation {
             Succession succession, CrossClusterStatus across, Optional<PauseState> pause) {
         LockHolders holders = succession.pods();
         errors.runRequired("Pod", () -> requestHandover(succession));
-        pause.ifPresent(it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
+        pause.ifPresent(
+                it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
         dependencies.handover.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
         if (across.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
@@ -308,15 +348,17 @@ final class LockReconciliation {
      */
     private void requestHandover(Succession succession) {
         LockHolders holders = succession.pods();
-        Optional<ResignRequest> asked =
-                sharedLock.filter(_ -> !lock.getSpec().suspends()).flatMap(it -> ClusterHandover.resignRequestForHolder(lock, it));
+        Optional<ResignRequest> asked = sharedLock
+                .filter(_ -> !lock.getSpec().suspends())
+                .flatMap(it -> ClusterHandover.resignRequestForHolder(lock, it));
         if (asked.isEmpty()) {
             dependencies.handover.request(lock, succession);
             return;
         }
         holders.leases().stream()
                 .filter(heldLease -> heldLease.token() == asked.get().token())
-                .forEach(heldLease -> dependencies.suspension.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
+                .forEach(heldLease ->
+                        dependencies.suspension.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
     }
 
     private void refreshSidecarVolumes(NodeSetResolution nodes, Supplier<Optional<Duration>> volumeRefresher) {
@@ -336,7 +378,8 @@ final class LockReconciliation {
     /**
      * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
      */
-    private boolean writeStatus(NodeSetResolution nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
+    private boolean writeStatus(
+            NodeSetResolution nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
         NodeSetResolution shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
         boolean isWritten = dependencies.status.write(lock, secret, shown, holders, across, mode);
         if (!isWritten) {
@@ -354,9 +397,11 @@ final class LockReconciliation {
      * migration is preserved, because another replica reads it from the status to continue the migration.
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
-        String refusals = errors.joinedMessages(() -> AdoptionPermission.of(lock, dependencies.nodeSets.operatorNamespace()));
+        String refusals =
+                errors.joinedMessages(() -> AdoptionPermission.of(lock, dependencies.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
-                        && (reason.equals(Waiting.NODE_SET_REPLACED) || reason.equals(ShardMigration.REASON_MODE_CHANGING))
+                        && (reason.equals(Waiting.NODE_SET_REPLACED)
+                                || reason.equals(ShardMigration.REASON_MODE_CHANGING))
                 ? new Waiting(reason, message + "; " + refusals)
                 : new Waiting("ObjectRefused", refusals);
     }
@@ -372,11 +417,18 @@ final class LockReconciliation {
      * next step of the pause instead.
      */
     private void resumeUnlessPaused(
-            NodeSetResolution nodes, LockHolders holders, boolean isPaused, Optional<PauseState> pause, boolean isStatusWritten) {
+            NodeSetResolution nodes,
+            LockHolders holders,
+            boolean isPaused,
+            Optional<PauseState> pause,
+            boolean isStatusWritten) {
         if (isPaused) {
             requeueDelays.add(PauseController.requeueDelay(nodes, pause, holders));
         } else if (isStatusWritten) {
-            dependencies.suspension.removePauseMarker(lock, nodeSet, nodes, holders, sharedLock).ifPresent(requeueDelays::add);
+            dependencies
+                    .suspension
+                    .removePauseMarker(lock, nodeSet, nodes, holders, sharedLock)
+                    .ifPresent(requeueDelays::add);
         }
     }
 }

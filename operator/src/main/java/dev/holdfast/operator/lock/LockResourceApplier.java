@@ -9,8 +9,8 @@ import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.lock.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
-import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
+import dev.holdfast.operator.nodeset.NodeSetResolution;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -49,7 +49,10 @@ final class LockResourceApplier {
 
     /** Creates the applier. The constructor of {@link LockReconciler} describes the parameters. */
     LockResourceApplier(
-            DedicatedNodeSetCreator dedicatedNodeSetCreator, PodPatches patches, BiConsumer<String, List<Secret>> extendQuarantine, String sidecarImage) {
+            DedicatedNodeSetCreator dedicatedNodeSetCreator,
+            PodPatches patches,
+            BiConsumer<String, List<Secret>> extendQuarantine,
+            String sidecarImage) {
         this.extendQuarantine = extendQuarantine;
         this.sidecarImage = sidecarImage;
         this.dedicatedNodeSetCreator = dedicatedNodeSetCreator;
@@ -73,16 +76,19 @@ final class LockResourceApplier {
         if (DedicatedNodeSetCreator.isRequestedBy(lock)
                 && context.getSecondaryResource(RedisNodeSet.class).isEmpty()) {
             errors.runRequired(
-                    "RedisNodeSet", () -> dedicatedNodeSetCreator.createIfAbsent(lock.getMetadata().getNamespace()));
+                    "RedisNodeSet",
+                    () -> dedicatedNodeSetCreator.createIfAbsent(
+                            lock.getMetadata().getNamespace()));
         }
         if (lockLayout.nodes() instanceof NodeSetResolution.Ready ready) {
             // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
             // configuration.
-            SidecarCompatibility sidecars = usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
-                    ? present.map(wanted::sidecarVersions)
-                            .orElse(SidecarCompatibility.ANY_VERSION)
-                            .next(sidecarImage, holders.livePods())
-                    : SidecarCompatibility.ANY_VERSION;
+            SidecarCompatibility sidecars =
+                    usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
+                            ? present.map(wanted::sidecarVersions)
+                                    .orElse(SidecarCompatibility.ANY_VERSION)
+                                    .next(sidecarImage, holders.livePods())
+                            : SidecarCompatibility.ANY_VERSION;
             errors.applyOptional("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
                 present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
@@ -119,9 +125,11 @@ final class LockResourceApplier {
 
     /** Corrects the conditions of the pods that wrongly claim the lock. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
-        holders.staleClaimants().forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
+        holders.staleClaimants()
+                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
         holders.fullyContradictedPods()
-                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
+                .forEach(
+                        pod -> errors.runRequired("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
     }
 
     /**
@@ -133,10 +141,12 @@ final class LockResourceApplier {
             List<Pod> targets,
             ApplyErrors errors,
             Context<DistributedLock> context) {
-        errors.runRequired("EndpointSlice", () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
+        errors.runRequired(
+                "EndpointSlice",
+                () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
         pods.allPods()
-                .forEach(pod ->
-                        errors.runRequired("Pod", () -> patches.setHolderLabel(pods.lock(), pod, targets.contains(pod))));
+                .forEach(pod -> errors.runRequired(
+                        "Pod", () -> patches.setHolderLabel(pods.lock(), pod, targets.contains(pod))));
     }
 
     /**

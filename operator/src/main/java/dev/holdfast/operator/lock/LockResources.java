@@ -66,7 +66,8 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configurationSecret(LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, SidecarCompatibility sidecars) {
+    Secret configurationSecret(
+            LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, SidecarCompatibility sidecars) {
         LockFile file = spec.file(name, namespace, nodes)
                 .withShards(lockLayout.shards(), lockLayout.resize().newShardCount())
                 .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
@@ -79,18 +80,23 @@ final class LockResources {
                 .withAnnotations(
                         lockLayout.shards() == 0
                                 ? Map.of()
-                                : Map.of(MAX_HELD_LEASE_ANNOTATION, DurationText.format(lockLayout.maxHeldLeaseDuration())))
+                                : Map.of(
+                                        MAX_HELD_LEASE_ANNOTATION,
+                                        DurationText.format(lockLayout.maxHeldLeaseDuration())))
                 // Write the annotation even if it is empty, because an update never removes an annotation.
                 .addToAnnotations(
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
-                                : Map.of(OLDER_SIDECAR_ANNOTATION, sidecars.incompatibleImage().orElse("")))
+                                : Map.of(
+                                        OLDER_SIDECAR_ANNOTATION,
+                                        sidecars.incompatibleImage().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
                         SecretStore.encodeBase64(Json.serializePretty(
-                                (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file).toJson())))
+                                (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file)
+                                        .toJson())))
                 .build();
     }
 
@@ -98,7 +104,8 @@ final class LockResources {
     SidecarCompatibility sidecarVersions(Secret secret) {
         return new SidecarCompatibility(
                 LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name)))),
-                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR_ANNOTATION)).filter(image -> !image.isEmpty()));
+                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR_ANNOTATION))
+                        .filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */

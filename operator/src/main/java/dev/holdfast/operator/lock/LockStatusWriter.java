@@ -7,8 +7,8 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.StatusPatch;
-import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
+import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.StandbyReadyCondition;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
@@ -54,7 +54,12 @@ final class LockStatusWriter {
     }
 
     /** Updates the status of a lock that has no Secret. */
-    boolean write(DistributedLock lock, NodeSetResolution nodes, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
+    boolean write(
+            DistributedLock lock,
+            NodeSetResolution nodes,
+            LockHolders pods,
+            CrossClusterStatus across,
+            ModeSpecificStatus mode) {
         return write(lock, Optional.empty(), nodes, pods, across, mode);
     }
 
@@ -71,14 +76,20 @@ final class LockStatusWriter {
             LockHolders pods,
             CrossClusterStatus across,
             ModeSpecificStatus mode) {
-        String restart = secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
+        String restart =
+                secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
         return write(
                 lock,
                 pods,
                 across,
                 mode,
                 conditions -> setReadyConditions(
-                        nodes, pods, mode.notReadyReason().or(across::sharedSetNotNamed), mode.readyMessageSuffix(), restart, conditions));
+                        nodes,
+                        pods,
+                        mode.notReadyReason().or(across::sharedSetNotNamed),
+                        mode.readyMessageSuffix(),
+                        restart,
+                        conditions));
     }
 
     /**
@@ -255,7 +266,10 @@ final class LockStatusWriter {
                             RedisUnreachableMessage.message(lockHolders, fileNodes.addresses()) + restart);
                 } else if (notReadyReason.isPresent()) {
                     conditions.set(
-                            "Ready", false, notReadyReason.get().reason(), notReadyReason.get().message());
+                            "Ready",
+                            false,
+                            notReadyReason.get().reason(),
+                            notReadyReason.get().message());
                 } else {
                     conditions.set("Ready", true, "Ready", summary + advice + restart);
                 }

@@ -57,7 +57,9 @@ final class NodeSetMigration {
                         && !isUnusedRestoredConfiguration(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
-                .orElseGet(() -> leaseExpiryWaits.contains(uid) || statusShowsMigration(lock) || lockHolders.mayHaveSidecarOnOtherNodeSet(set, nodeSetCreatedAt));
+                .orElseGet(() -> leaseExpiryWaits.contains(uid)
+                        || statusShowsMigration(lock)
+                        || lockHolders.mayHaveSidecarOnOtherNodeSet(set, nodeSetCreatedAt));
         if (!mustMove) {
             leaseExpiryWaits.remove(uid);
             return requested;
@@ -80,8 +82,8 @@ final class NodeSetMigration {
         if (!leaseExpiryWaits.hasElapsed(uid, maxLeaseDuration)) {
             return waitingForMigration(
                     requested,
-                    "the lock moves to " + NodeSetNames.displayName(set) + " when all old leases have expired, in about "
-                            + DurationText.format(maxLeaseDuration));
+                    "the lock moves to " + NodeSetNames.displayName(set)
+                            + " when all old leases have expired, in about " + DurationText.format(maxLeaseDuration));
         }
         if (!(requested instanceof Ready)) {
             leaseExpiryWaits.remove(uid);

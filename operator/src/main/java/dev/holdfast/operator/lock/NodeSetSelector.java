@@ -9,9 +9,9 @@ import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.clusters.SharedLockRecords;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -65,17 +65,20 @@ final class NodeSetSelector {
 
     /** The Redis nodes that the lock's spec requests, regardless of any migration. */
     private NodeSetResolution selectNodes(DistributedLock lock, Optional<RedisNodeSet> set) {
-        Optional<String> unknown = UnknownValues.describeUnknownValue(lock).or(() -> set.flatMap(UnknownValues::describeUnknownValue));
+        Optional<String> unknown =
+                UnknownValues.describeUnknownValue(lock).or(() -> set.flatMap(UnknownValues::describeUnknownValue));
         if (unknown.isPresent()) {
             return new NodeSetResolution.Waiting("UnknownValue", unknown.get());
         }
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
         String name = nodeSetOf(lock).getName();
         if (set.isEmpty() && DedicatedNodeSetCreator.isRequestedBy(lock)) {
-            return new NodeSetResolution.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
+            return new NodeSetResolution.Waiting(
+                    "NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
         }
         if (set.isEmpty()) {
-            return new NodeSetResolution.Waiting("NodeSetMissing", isOnCluster ? NO_CLUSTER_REDIS_MESSAGE : missingNodeSetMessage(name));
+            return new NodeSetResolution.Waiting(
+                    "NodeSetMissing", isOnCluster ? NO_CLUSTER_REDIS_MESSAGE : missingNodeSetMessage(name));
         }
         Duration lease = lock.getSpec().leaseDuration();
         Duration maxLeaseDuration = set.get().getSpec().maxLeaseDuration();
@@ -92,7 +95,8 @@ final class NodeSetSelector {
         // Take the cluster IPs from this controller's cached node set, because its changes trigger the lock's
         // reconciliation.
         return nodes instanceof NodeSetResolution.Ready(var fileNodes, var quorum, var summary)
-                ? new NodeSetResolution.Ready(fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
+                ? new NodeSetResolution.Ready(
+                        fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
                 : nodes;
     }
 
@@ -114,7 +118,8 @@ final class NodeSetSelector {
      * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
      * than any such set, so the first report of {@link ClusterLockReporter} will include it.
      */
-    Optional<NodeSetResolution.Waiting> checkSharedSetIsNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
+    Optional<NodeSetResolution.Waiting> checkSharedSetIsNamed(
+            DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew
                         && SharingRules.hasNoExplicitNodeSet(lock)
@@ -125,7 +130,9 @@ final class NodeSetSelector {
                         .getItems()
                 : known.list(namespace, _ -> true).toList();
         return SharingRules.checkSharedSetIsNamed(
-                lock, sets, set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
+                lock,
+                sets,
+                set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
     }
 
     /**
@@ -149,7 +156,8 @@ final class NodeSetSelector {
                 .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.publishedNote(set, name)).stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.checkSharedSetIsNamed(lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
+                .or(() -> SharingRules.checkSharedSetIsNamed(
+                        lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .findNodeSetName(namespace, name)
                         .filter(former -> shared.stream()

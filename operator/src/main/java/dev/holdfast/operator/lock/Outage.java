@@ -41,7 +41,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static final String REASON_TARGET_PORT_MISSING = "TargetPortMissing";
     private static final String REASON_NO_HEALTHY_POD = "NoHealthyPod";
     private static final String REASON_HOLDER_IDLE = "HolderIdle";
-    static final Set<String> REASONS = Set.of(REASON_HOLDER_NOT_READY, REASON_TARGET_PORT_MISSING, REASON_NO_HEALTHY_POD, REASON_HOLDER_IDLE);
+    static final Set<String> REASONS =
+            Set.of(REASON_HOLDER_NOT_READY, REASON_TARGET_PORT_MISSING, REASON_NO_HEALTHY_POD, REASON_HOLDER_IDLE);
 
     /**
      * Detects the lock's current outage, if it has one.
@@ -53,7 +54,10 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
             LockHolders pods,
             CrossClusterStatus across,
             Function<HeldLease, Optional<String>> whyHolderStays) {
-        if (spec.suspends() || across.isPausedByOtherCluster() || across.remoteHolder().isPresent() || pods.candidateCount() == 0) {
+        if (spec.suspends()
+                || across.isPausedByOtherCluster()
+                || across.remoteHolder().isPresent()
+                || pods.candidateCount() == 0) {
             return Optional.empty();
         }
         Optional<Outage> ofPrograms = detectNoProgramReady(spec, pods);
@@ -67,7 +71,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
             return isExposed ? detectNoHealthyPod(pods) : Optional.empty();
         }
         if (isExposed
-                && pods.holderPods().stream().allMatch(pod -> conditionIfFalse("Ready", pod).isPresent())) {
+                && pods.holderPods().stream()
+                        .allMatch(pod -> conditionIfFalse("Ready", pod).isPresent())) {
             return Optional.of(holderNotReadyOutage(spec, pods, whyHolderStays));
         }
         return detectMissingTargetPort(spec, pods).or(() -> detectIdleHolder(pods));
@@ -85,7 +90,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         boolean failEverywhere = spec.appHealth() != null
                 && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lock(), pod))
                 && candidates.stream()
-                        .allMatch(pod -> conditionIfFalse("ContainersReady", pod).isPresent());
+                        .allMatch(
+                                pod -> conditionIfFalse("ContainersReady", pod).isPresent());
         String message = "no pod's program gets ready under holdfast-run; read the pods' logs, and raise"
                 + " appHealth.startupTimeout if the program needs longer to start";
         return Optional.of(new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), startupTimeout(spec)))
@@ -102,7 +108,9 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Outage holderNotReadyOutage(
             DistributedLockSpec spec, LockHolders pods, Function<HeldLease, Optional<String>> whyHolderStays) {
         HeldLease heldLease = pods.leases().getFirst();
-        Duration gracePeriod = pods.holderPods().stream().anyMatch(LockHolders::wasNeverReady) ? STARTUP_GRACE_PERIOD : HAND_OVER_GRACE_PERIOD;
+        Duration gracePeriod = pods.holderPods().stream().anyMatch(LockHolders::wasNeverReady)
+                ? STARTUP_GRACE_PERIOD
+                : HAND_OVER_GRACE_PERIOD;
         return new Outage(
                 DegradedCondition.ofHolder(
                         REASON_HOLDER_NOT_READY,
@@ -111,7 +119,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 LockHolders.runsUnderHoldfastRun(pods.lock(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
     }
 
-    private static String whyNotReady(String lock, HeldLease heldLease, Function<HeldLease, Optional<String>> whyHolderStays) {
+    private static String whyNotReady(
+            String lock, HeldLease heldLease, Function<HeldLease, Optional<String>> whyHolderStays) {
         Pod pod = heldLease.pod();
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return "it is terminating and not ready; let its application resign when it stops serving";
@@ -123,7 +132,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         }
         return LockHolders.locksOf(pod).stream()
                 .filter(other -> !other.equals(lock) && LockHolders.hasReadinessGate(other, pod))
-                .filter(other -> conditionIfFalse(PodContract.conditionType(other), pod).isPresent())
+                .filter(other ->
+                        conditionIfFalse(PodContract.conditionType(other), pod).isPresent())
                 .min(Comparator.naturalOrder())
                 .map(other -> "it also has the readiness gate of the lock " + other
                         + ", which it does not hold; use exposure.service for both locks instead of a gate")
@@ -134,7 +144,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectMissingTargetPort(DistributedLockSpec spec, LockHolders pods) {
         return Optional.ofNullable(spec.exposure().service()).stream()
                 .flatMap(service -> service.ports().stream())
-                .filter(port -> LockResources.endpointPort(port, pods.holderPods()).isEmpty())
+                .filter(port ->
+                        LockResources.endpointPort(port, pods.holderPods()).isEmpty())
                 .findFirst()
                 .map(port -> DegradedCondition.ofHolder(
                         REASON_TARGET_PORT_MISSING,
@@ -152,7 +163,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectNoHealthyPod(LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
-        if (candidates.stream().anyMatch(pod -> whyCannotAcquire(pods.lock(), pod).isEmpty())) {
+        if (candidates.stream()
+                .anyMatch(pod -> whyCannotAcquire(pods.lock(), pod).isEmpty())) {
             return Optional.empty();
         }
         return candidates.stream()
@@ -160,7 +172,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 .map(pod -> "no pod holds the lock, so none gets traffic; pod "
                         + pod.getMetadata().getName() + ' '
                         + whyCannotAcquire(pods.lock(), pod).orElseThrow())
-                .map(message -> new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), STARTUP_GRACE_PERIOD));
+                .map(message ->
+                        new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), STARTUP_GRACE_PERIOD));
     }
 
     /**

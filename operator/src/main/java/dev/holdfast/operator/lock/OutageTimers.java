@@ -44,6 +44,7 @@ final class OutageTimers {
         // An outage that the status already shows stays reported, even if its cause or the operator's leader changes.
         return DegradedCondition.statusHasAnyReason(lock, Outage.REASONS)
                 ? Optional.empty()
-                : Optional.of(outage.get().gracePeriod().minusNanos(now - startedAtNanos)).filter(Duration::isPositive);
+                : Optional.of(outage.get().gracePeriod().minusNanos(now - startedAtNanos))
+                        .filter(Duration::isPositive);
     }
 }

@@ -11,8 +11,8 @@ import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
-import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
 import dev.holdfast.operator.nodeset.redis.LockAdmin.ActiveLease;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Collections;
@@ -121,7 +121,11 @@ final class PauseController {
      * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
      */
     Optional<PauseState> advancePause(
-            DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, NodeSetResolution nodes, LockHolders pods) {
+            DistributedLock lock,
+            boolean isPaused,
+            Optional<RedisNodeSet> set,
+            NodeSetResolution nodes,
+            LockHolders pods) {
         if (!isPaused) {
             pauses.remove(uid(lock));
             return Optional.empty();
@@ -134,16 +138,21 @@ final class PauseController {
         pauses.values().removeIf(other -> now - other.lastUsedNanos > IDLE_STATE_TTL.toNanos());
         PauseProgress pauseProgress = pauses.computeIfAbsent(
                 uid(lock),
-                _ -> new PauseProgress(lockAdmin.newPauser(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
+                _ -> new PauseProgress(
+                        lockAdmin.newPauser(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards),
+                        now));
         pauseProgress.lastUsedNanos = now;
         Set<String> displaced = pauseProgress.leaseFirstSeenNanos.entrySet().stream()
                 .filter(lease -> now - lease.getValue()
-                                >= displacementTimeout(lock, pods.pod(lease.getKey().pod()))
+                                >= displacementTimeout(
+                                                lock, pods.pod(lease.getKey().pod()))
                                         .toNanos()
                         && !mustKeepLock(lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
-        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.leaseFirstSeenNanos.keySet()), pods) ? POLL_INTERVAL : Duration.ZERO;
+        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.leaseFirstSeenNanos.keySet()), pods)
+                ? POLL_INTERVAL
+                : Duration.ZERO;
         PauseState pauseState = pauseProgress.pauseMarker.pauseFreeSlots(set.get(), ready.nodes(), displaced, watchFor);
         pauseProgress.leaseFirstSeenNanos.keySet().retainAll(pauseState.leases());
         pauseState.leases().forEach(lease -> pauseProgress.leaseFirstSeenNanos.putIfAbsent(lease, now));
@@ -175,7 +184,8 @@ final class PauseController {
      */
     private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
-                .anyMatch(lease -> !lease.isRenewalBlocked() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
+                .anyMatch(lease ->
+                        !lease.isRenewalBlocked() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
@@ -190,12 +200,15 @@ final class PauseController {
             } else if (pauseState.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
-                    || (pauseProgress != null && !isAnyCampaigning(pods) && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
+                    || (pauseProgress != null
+                            && !isAnyCampaigning(pods)
+                            && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
                 tokens.put(name, heldLease.token());
             }
         }
         tokens.forEach((name, token) -> pods.pod(name)
-                .ifPresent(pod -> requestHandover(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
+                .ifPresent(pod ->
+                        requestHandover(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
     /**
@@ -220,13 +233,21 @@ final class PauseController {
     }
 
     /** Computes what the lock's next status says about the pause. */
-    PauseStatus nextStatus(DistributedLock lock, boolean isPaused, NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods) {
+    PauseStatus nextStatus(
+            DistributedLock lock,
+            boolean isPaused,
+            NodeSetResolution nodes,
+            Optional<PauseState> finding,
+            LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new PauseStatus(
-                    Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))), true);
+                    Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))),
+                    true);
         }
         MarkerRemoval markerRemoval = markerRemovals.get(uid(lock));
-        return new PauseStatus(Optional.empty(), isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isDone)));
+        return new PauseStatus(
+                Optional.empty(),
+                isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isDone)));
     }
 
     /** The delay until the next reconciliation of a paused lock. */
@@ -239,11 +260,14 @@ final class PauseController {
         }
         // Refresh the marker before a restarted Redis node votes again. Its quarantine lasts longer than
         // maxLeaseDuration.
-        Duration refreshInterval = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
+        Duration refreshInterval =
+                Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
         if (finding.get().isPaused()) {
             return refreshInterval;
         }
-        return mayReleaseSoon(finding.get().leases(), pods) ? IMMEDIATE_REQUEUE_DELAY : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
+        return mayReleaseSoon(finding.get().leases(), pods)
+                ? IMMEDIATE_REQUEUE_DELAY
+                : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
     }
 
     /**
@@ -263,16 +287,21 @@ final class PauseController {
             NodeSetResolution nodes,
             LockHolders pods,
             Optional<SharedLock> sharedLock) {
-        boolean mayHaveStrayMarker =
-                sharedLock.map(SharedLock::hasStrayPauseMarker).orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
-        if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
+        boolean mayHaveStrayMarker = sharedLock
+                .map(SharedLock::hasStrayPauseMarker)
+                .orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
+        if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker)
+                || set.isEmpty()
+                || !(nodes instanceof NodeSetResolution.Ready ready)) {
             markerRemovals.remove(uid(lock));
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
         markerRemovals.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
         long dueAtNanos = markerRemovals.computeIfAbsent(
-                        uid(lock), _ -> new MarkerRemoval(statusRecordsPauseMarker(lock) ? now : now + STRAY_MARKER_CHECK_DELAY.toNanos(), false))
+                        uid(lock),
+                        _ -> new MarkerRemoval(
+                                statusRecordsPauseMarker(lock) ? now : now + STRAY_MARKER_CHECK_DELAY.toNanos(), false))
                 .dueAtNanos;
         if (dueAtNanos - now > 0) {
             return Optional.of(Duration.ofNanos(dueAtNanos - now).plus(IMMEDIATE_REQUEUE_DELAY));
@@ -282,7 +311,10 @@ final class PauseController {
         }
         boolean isDone = lockAdmin.resume(set.get(), ready.nodes(), pods.lock());
         markerRemovals.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isDone));
-        return Optional.of(isDone && statusRecordsPauseMarker(lock) ? LockStatusWriter.CACHE_SYNC_DELAY : MARKER_REMOVAL_RETRY_DELAY);
+        return Optional.of(
+                isDone && statusRecordsPauseMarker(lock)
+                        ? LockStatusWriter.CACHE_SYNC_DELAY
+                        : MARKER_REMOVAL_RETRY_DELAY);
     }
 
     /**

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  *     nodes
  * @param needsPeriodicRecheck whether the result can change even if no pod does
  */
-record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveLostHolder, boolean needsPeriodicRecheck) {
+record Routing(
+        List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveLostHolder, boolean needsPeriodicRecheck) {
 
     /**
      * A terminating pod that still exists this long after its grace period counts as unreachable, because a healthy
@@ -72,7 +73,8 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlder(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
-                || (isSuperseded.test(pod) && isOlder(claimWithdrawnAt(pods, pod).orElseThrow(), REPORT_TIMEOUT, now));
+                || (isSuperseded.test(pod)
+                        && isOlder(claimWithdrawnAt(pods, pod).orElseThrow(), REPORT_TIMEOUT, now));
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
@@ -80,8 +82,8 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
-            Predicate<Pod> isRelief =
-                    pod -> !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
+            Predicate<Pod> isRelief = pod ->
+                    !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
             if (pods.livePods().stream().anyMatch(isRelief)) {
                 isUnreachable =
                         isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isRelief.test(pod)));
@@ -92,15 +94,19 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
         boolean mayHaveLostHolder = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
-                        .anyMatch(heldLease ->
-                                withoutTraffic.contains(heldLease.pod()) && isOlder(heldLease.since(), UNREADY_GRACE_PERIOD, now));
+                        .anyMatch(heldLease -> withoutTraffic.contains(heldLease.pod())
+                                && isOlder(heldLease.since(), UNREADY_GRACE_PERIOD, now));
         // A marked standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys of
         // many locks for days.
         boolean needsPeriodicRecheck = mayHaveLostHolder
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
                 || pods.livePods().stream().anyMatch(isSuperseded.and(isLost.negate()));
-        return new Routing(targets, pods.livePods().stream().filter(isUnreachable).toList(), mayHaveLostHolder, needsPeriodicRecheck);
+        return new Routing(
+                targets,
+                pods.livePods().stream().filter(isUnreachable).toList(),
+                mayHaveLostHolder,
+                needsPeriodicRecheck);
     }
 
     /**
@@ -128,7 +134,8 @@ record Routing(List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveL
         }
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))
-                && readyCondition(holder).anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
+                && readyCondition(holder)
+                        .anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
     }
 
     /**

@@ -46,7 +46,8 @@ final class ShardMigration {
     static final String REASON_MODE_CHANGING = "ModeChanging";
 
     /** The condition reasons that a lock's status has while {@link LockLayout#isMigrating} is true. */
-    static final Set<String> MIGRATION_REASONS = Set.of(REASON_SHARD_COUNT_CHANGING, REASON_MODE_CHANGING, Waiting.NODE_SET_REPLACED);
+    static final Set<String> MIGRATION_REASONS =
+            Set.of(REASON_SHARD_COUNT_CHANGING, REASON_MODE_CHANGING, Waiting.NODE_SET_REPLACED);
 
     /** The shard count of a lock whose mode is not Shards. */
     private static final int NO_SHARDS = 0;
@@ -64,8 +65,14 @@ final class ShardMigration {
      * @param maxHeldLeaseDuration the longest lease that a pod with this shard count may hold. It can exceed the spec, because
      *     a held lease keeps its duration
      */
-    record LockLayout(NodeSetResolution nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration, ShardResize resize) {
-        LockLayout(NodeSetResolution nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration) {
+    record LockLayout(
+            NodeSetResolution nodes,
+            int shards,
+            Optional<Waiting> pendingChange,
+            Duration maxHeldLeaseDuration,
+            ShardResize resize) {
+        LockLayout(
+                NodeSetResolution nodes, int shards, Optional<Waiting> pendingChange, Duration maxHeldLeaseDuration) {
             this(nodes, shards, pendingChange, maxHeldLeaseDuration, ShardResize.NONE);
         }
 
@@ -74,12 +81,15 @@ final class ShardMigration {
          * acquired. It completes a resize that was waiting for this.
          */
         LockLayout afterPauseConfirmed() {
-            return resize.requiresPause() ? new LockLayout(nodes, resize.newShardCount(), pendingChange, maxHeldLeaseDuration) : this;
+            return resize.requiresPause()
+                    ? new LockLayout(nodes, resize.newShardCount(), pendingChange, maxHeldLeaseDuration)
+                    : this;
         }
 
         /** Whether the lock is waiting for pods that use other Redis nodes, another mode or another shard count. */
         boolean isMigrating() {
-            return pendingChange.isPresent() || (nodes instanceof Waiting waiting && MIGRATION_REASONS.contains(waiting.reason()));
+            return pendingChange.isPresent()
+                    || (nodes instanceof Waiting waiting && MIGRATION_REASONS.contains(waiting.reason()));
         }
 
         /**
@@ -116,26 +126,36 @@ final class ShardMigration {
             // An older CRD prunes spec.shards whenever anyone writes the lock.
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
-            return new LockLayout(waitingFor(nodes, missing), reportedShardCounts(pods).findAny().orElse(NO_SHARDS), Optional.empty(), lease);
+            return new LockLayout(
+                    waitingFor(nodes, missing),
+                    reportedShardCounts(pods).findAny().orElse(NO_SHARDS),
+                    Optional.empty(),
+                    lease);
         }
-        Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::parseObject).filter(it -> it.containsKey("mode"));
+        Optional<Map<?, ?>> file =
+                configuration.<Map<?, ?>>map(Json::parseObject).filter(it -> it.containsKey("mode"));
         Optional<List<Pod>> ofOtherMode = podsInPreviousMode(lock, file, pods);
         if (ofOtherMode.isPresent()) {
-            Duration allowed = maxLeaseDuration(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
+            Duration allowed =
+                    maxLeaseDuration(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
             Waiting waiting = new Waiting(REASON_MODE_CHANGING, modeChangeMessage(lock, ofOtherMode.get(), allowed));
             return haveOldLeasesExpired(lock, ofOtherMode.get(), allowed)
                     ? new LockLayout(nodes, wanted, Optional.empty(), lease)
                     : new LockLayout(waitingFor(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
         }
-        int used = isSharded ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods)) : NO_SHARDS;
+        int used = isSharded
+                ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods))
+                : NO_SHARDS;
         Duration longest = Collections.max(List.of(
                 lease,
                 file.flatMap(LockFile::leaseIn).orElse(lease),
-                recorded.orElseGet(
-                        () -> isSharded && mayHaveOtherLeaseDurations(lock, file, pods) ? maxLeaseDuration(file, nodes) : lease)));
+                recorded.orElseGet(() -> isSharded && mayHaveOtherLeaseDurations(lock, file, pods)
+                        ? maxLeaseDuration(file, nodes)
+                        : lease)));
         if (used == wanted) {
             leaseExpiryWaits.remove(lock.getMetadata().getUid());
-            return new LockLayout(nodes, wanted, isSharded ? checkForMismatchedPods(wanted, pods) : Optional.empty(), longest);
+            return new LockLayout(
+                    nodes, wanted, isSharded ? checkForMismatchedPods(wanted, pods) : Optional.empty(), longest);
         }
         ShardResize resize = ShardResize.of(wanted, pods);
         Waiting change = new Waiting(
@@ -161,7 +181,8 @@ final class ShardMigration {
      * The pods that still run in the lock's previous mode. Present only during a change to or from mode Shards. The
      * list is empty once the last old pod is gone.
      */
-    private static Optional<List<Pod>> podsInPreviousMode(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+    private static Optional<List<Pod>> podsInPreviousMode(
+            DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         if (file.isPresent()) {
             // Kubernetes has not deleted the Secret of the earlier lock yet, so new pods get its mode too.
@@ -176,7 +197,8 @@ final class ShardMigration {
         // earlier lock.
         List<Pod> old = pods.livePods().stream()
                 .filter(pod -> (hasWaited && LockHolders.hasSidecarEverRun(pod))
-                        || (isOlderThanLock(pod, lock) && shardCountOf(pods.lock(), pod).isPresent() != isSharded))
+                        || (isOlderThanLock(pod, lock)
+                                && shardCountOf(pods.lock(), pod).isPresent() != isSharded))
                 .toList();
         return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
     }
@@ -231,11 +253,13 @@ final class ShardMigration {
      * Whether pods may hold leases of a different duration than the spec has now. This is used if the Secret records no
      * maximum lease duration, because an older operator wrote it or because it was deleted.
      */
-    private static boolean mayHaveOtherLeaseDurations(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
+    private static boolean mayHaveOtherLeaseDurations(
+            DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
         return (wasEdited && file.isPresent())
                 || pods.livePods().stream()
-                        .anyMatch(pod -> LockHolders.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
+                        .anyMatch(pod ->
+                                LockHolders.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
     }
 
     private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, NodeSetResolution nodes) {
@@ -271,8 +295,8 @@ final class ShardMigration {
                 ? Optional.empty()
                 : Optional.of(new Waiting(
                         REASON_SHARD_COUNT_CHANGING,
-                        "the lock has " + count + " shards, but these pods run with another number: " + formatPodNames(strays)
-                                + "; delete them"));
+                        "the lock has " + count + " shards, but these pods run with another number: "
+                                + formatPodNames(strays) + "; delete them"));
     }
 
     private static String countChangeMessage(int used, int wanted, List<Pod> left, Duration lease) {

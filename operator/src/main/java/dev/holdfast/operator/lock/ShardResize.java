@@ -31,7 +31,8 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
             return new ShardResize(newShardCount, pods.livePods(), false);
         }
         List<Pod> unconfirmedPods = pods.livePods().stream()
-                .filter(pod -> mustConfirm(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
+                .filter(pod ->
+                        mustConfirm(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
                 .toList();
         return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }

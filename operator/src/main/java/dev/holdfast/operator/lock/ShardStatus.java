@@ -71,7 +71,10 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
                         lock,
                         reason,
                         shard(its.getFirst()) + "-" + its.getFirst().fencingToken(),
-                        pod + verb + formatShardNumbers(its.stream().map(ShardStatus::shard).toList())));
+                        pod
+                                + verb
+                                + formatShardNumbers(
+                                        its.stream().map(ShardStatus::shard).toList())));
     }
 
     @Override

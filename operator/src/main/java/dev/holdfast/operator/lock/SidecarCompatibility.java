@@ -29,8 +29,10 @@ record SidecarCompatibility(boolean isLimitRequired, Optional<String> incompatib
      * @param injected the sidecar image that new pods get
      */
     SidecarCompatibility next(String injected, List<Pod> livePods) {
-        List<String> images = livePods.stream().map(SidecarCompatibility::imageOf).toList();
-        Optional<String> refusing = incompatibleImage.filter(image -> image.equals(withoutRegistry(injected)) || images.contains(image))
+        List<String> images =
+                livePods.stream().map(SidecarCompatibility::imageOf).toList();
+        Optional<String> refusing = incompatibleImage
+                .filter(image -> image.equals(withoutRegistry(injected)) || images.contains(image))
                 .or(() -> livePods.stream()
                         .filter(pod -> isLimitRequired && LockHolders.hasRefusedConfiguration(pod))
                         .map(SidecarCompatibility::imageOf)

@@ -7,8 +7,8 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
-import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
 import dev.holdfast.operator.nodeset.redis.LockAdmin.ActiveLease;
+import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
@@ -47,7 +47,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * @param wasConfirmed whether the current status has the condition as True. That is still reliable, because the
      *     operator removes the condition before it removes a pause marker
      */
-    static SuspendedCondition of(NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods, boolean wasConfirmed) {
+    static SuspendedCondition of(
+            NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods, boolean wasConfirmed) {
         List<ActiveLease> leases = finding.map(PauseState::leases).orElse(List.of());
         List<String> holders = Stream.concat(
                         leases.stream().map(ActiveLease::pod),
@@ -65,7 +66,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         PauseState found = finding.get();
         // Redis nodes that are unresponsive or in quarantine grant nothing, so only a holder disproves a confirmed
         // pause.
-        boolean isUndisputed = leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
+        boolean isUndisputed =
+                leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
         if (wasConfirmed ? isUndisputed : found.isPaused() && holders.isEmpty()) {
             return CONFIRMED;
         }
@@ -78,7 +80,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         return explainPendingPause(holders, leases, pods);
     }
 
-    private static SuspendedCondition explainPendingPause(List<String> holders, List<ActiveLease> leases, LockHolders pods) {
+    private static SuspendedCondition explainPendingPause(
+            List<String> holders, List<ActiveLease> leases, LockHolders pods) {
         if (holders.isEmpty()) {
             return unconfirmed("Suspending", "the operator waits until the Redis nodes refuse all slots");
         }
@@ -96,10 +99,12 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         if (!keeping.isEmpty()) {
             return unconfirmed(
                     "PodKeepsLock",
-                    "still held by " + formatPodNames(keeping) + "; with holdfast.dev/start: WhenHeld, containers would run on"
+                    "still held by " + formatPodNames(keeping)
+                            + "; with holdfast.dev/start: WhenHeld, containers would run on"
                             + " without the lock; wait until the pod ends, or delete it");
         }
-        return unconfirmed("HandingOver", "still held by " + formatPodNames(holders) + "; the operator has requested a hand-over");
+        return unconfirmed(
+                "HandingOver", "still held by " + formatPodNames(holders) + "; the operator has requested a hand-over");
     }
 
     /**

@@ -74,7 +74,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.history()))
                 .flatMap(List::stream)
-                .anyMatch(term -> Objects.equals(CONTRADICTED_BY_REDIS.message, term.message()) && isLeaseOfTerm(heldLease, term));
+                .anyMatch(term -> Objects.equals(CONTRADICTED_BY_REDIS.message, term.message())
+                        && isLeaseOfTerm(heldLease, term));
     }
 
     /** Whether Redis has shown the end of a term that its pod still reports. */
@@ -141,7 +142,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         return pods.pod(term.pod())
                 .filter(pod -> notHeldReport(pod)
                         .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
-                        .filter(at -> !at.isBefore(parseTimeOrNow(term.since())) && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
+                        .filter(at -> !at.isBefore(parseTimeOrNow(term.since()))
+                                && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
                         .isPresent())
                 .map(pod -> reasonFromPod(pod, term, term.since(), until).applyTo(term, until))
                 .orElse(term);
@@ -177,7 +179,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (cause == Cause.NO_QUORUM) {
             return new EndReason("LostQuorum", "too few Redis nodes renewed the lock");
         }
-        return reasonFromRequest(pod, term).orElseGet(() -> isReported ? reasonWithoutRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
+        return reasonFromRequest(pod, term)
+                .orElseGet(() -> isReported ? reasonWithoutRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
     }
 
     /**
@@ -190,7 +193,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return new EndReason("Unhealthy", "its application was not healthy or did not run");
         }
         if (cause == Cause.LACKS_EARLIER_LOCK) {
-            return new EndReason("Released", "the pod no longer held an earlier lock of its list in holdfast.dev/locks");
+            return new EndReason(
+                    "Released", "the pod no longer held an earlier lock of its list in holdfast.dev/locks");
         }
         if (!isSharded() && LockHistory.slotOrZero(term.slot()) >= spec.holders()) {
             return new EndReason("Released", "the lock has fewer holders now");
@@ -218,8 +222,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     private boolean keepsOnlyOtherShards(Pod pod, Turn term) {
         return ShardClaims.shardReport(pods.lock(), pod)
                 .filter(report -> report.shards().stream()
-                        .noneMatch(owned ->
-                                owned.shard() == LockHistory.slotOrZero(term.slot()) && owned.token() == term.fencingToken()))
+                        .noneMatch(owned -> owned.shard() == LockHistory.slotOrZero(term.slot())
+                                && owned.token() == term.fencingToken()))
                 .isPresent();
     }
 

@@ -50,7 +50,8 @@ final class TrafficRouter {
     }
 
     /** The unreachable marks that were last written for one lock. Times are on the monotonic clock, in nanoseconds. */
-    private record UnreachableMarks(UnreachableMarker marker, Set<String> pods, long writtenAtNanos, long keptUntilNanos) {}
+    private record UnreachableMarks(
+            UnreachableMarker marker, Set<String> pods, long writtenAtNanos, long keptUntilNanos) {}
 
     private final LiveReads reads;
     private final LongSupplier nanoClock;
@@ -102,8 +103,8 @@ final class TrafficRouter {
             }
             return Optional.of(RECHECK_INTERVAL);
         }
-        boolean isRecovering =
-                syncMarks(lock.getMetadata().getUid(), marker, routing, pods.livePods().size());
+        boolean isRecovering = syncMarks(
+                lock.getMetadata().getUid(), marker, routing, pods.livePods().size());
         return routing.needsPeriodicRecheck() || isRecovering ? Optional.of(RECHECK_INTERVAL) : Optional.empty();
     }
 
@@ -122,7 +123,9 @@ final class TrafficRouter {
         }
         UnreachableMarker marker = given.orElse(last.marker);
         List<Pod> unreachable = routing.unreachablePods();
-        long keptUntilNanos = living > 1 && unreachable.size() == living ? now + OUTAGE_RECOVERY_PERIOD.toNanos() : last.keptUntilNanos;
+        long keptUntilNanos = living > 1 && unreachable.size() == living
+                ? now + OUTAGE_RECOVERY_PERIOD.toNanos()
+                : last.keptUntilNanos;
         // Drop the retained marks if a holder has recovered but is unready. It needs a successor, and a marked
         // successor would pass the lock back.
         boolean keepsMarks = keptUntilNanos - now > 0

@@ -101,10 +101,12 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
 
     /** Updates the pod's annotation if an attempt is due. Returns whether any attempts remain. */
     private boolean triggerRefresh(Pod pod, String annotation, long generation) {
-        Matcher last = ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
+        Matcher last =
+                ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
         int tries = last.matches() && Long.parseLong(last.group(1)) == generation ? Integer.parseInt(last.group(2)) : 0;
         long now = wallClock.instant().getEpochSecond();
-        if (tries == 0 || (tries < MAX_ATTEMPTS && Math.abs(now - Long.parseLong(last.group(3))) >= RETRY_DELAY.toSeconds())) {
+        if (tries == 0
+                || (tries < MAX_ATTEMPTS && Math.abs(now - Long.parseLong(last.group(3))) >= RETRY_DELAY.toSeconds())) {
             tries++;
             patches.annotate(pod, annotation, generation + " " + tries + ' ' + now);
         }

@@ -91,8 +91,9 @@ final class WaitingPodNotifier {
      */
     boolean notifyWaitingPods(DistributedLock lock, LockHolders holders) {
         long now = nanoClock.getAsLong();
-        List<Pod> waiting =
-                holders.livePods().stream().filter(pod -> isWaitingToStart(pod, holders)).toList();
+        List<Pod> waiting = holders.livePods().stream()
+                .filter(pod -> isWaitingToStart(pod, holders))
+                .toList();
         boolean isSuspended = lock.getSpec().suspends();
         String message = isSuspended
                 ? "waits for lock " + holders.lock() + ", which is suspended; remove its spec.suspend to resume"
@@ -123,7 +124,8 @@ final class WaitingPodNotifier {
                     SentEvent sent = state.sentEvents.getOrDefault(uid(pod), never);
                     return !sent.message.equals(message) || now - sent.sentAtNanos >= EVENT_REPEAT_INTERVAL.toNanos();
                 })
-                .sorted(Comparator.comparingLong(pod -> state.sentEvents.getOrDefault(uid(pod), never).sentAtNanos - now))
+                .sorted(Comparator.comparingLong(
+                        pod -> state.sentEvents.getOrDefault(uid(pod), never).sentAtNanos - now))
                 .toList();
         for (Pod pod : due) {
             if (state.eventsInWindow == MAX_EVENTS_PER_WINDOW) {
@@ -162,7 +164,9 @@ final class WaitingPodNotifier {
         return shown.stream()
                 .map(DistributedLockStatus.Holder::uid)
                 .toList()
-                .equals(holders.holderPods().stream().map(WaitingPodNotifier::uid).toList());
+                .equals(holders.holderPods().stream()
+                        .map(WaitingPodNotifier::uid)
+                        .toList());
     }
 
     private static String message(LockHolders holders) {

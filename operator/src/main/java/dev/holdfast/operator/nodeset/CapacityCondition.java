@@ -34,7 +34,8 @@ public record CapacityCondition(String reason, String message) {
     static boolean isExhaustedIn(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), TYPE))
-                .filter(condition -> List.of(REASON_NODES_FULL, REASON_TOO_MANY_CONNECTIONS).contains(condition.getReason()))
+                .filter(condition ->
+                        List.of(REASON_NODES_FULL, REASON_TOO_MANY_CONNECTIONS).contains(condition.getReason()))
                 .isPresent();
     }
 

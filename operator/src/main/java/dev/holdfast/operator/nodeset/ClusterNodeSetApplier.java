@@ -47,7 +47,8 @@ final class ClusterNodeSetApplier {
     private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";
 
     /** The spec fields that cannot be changed after creation. The set is not created while one of them is rejected. */
-    private static final Set<String> IMMUTABLE_FIELDS = Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
+    private static final Set<String> IMMUTABLE_FIELDS =
+            Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
 
     /** The HTTP status codes with which validation and admission reject an object. */
     private static final Set<Integer> REJECTION_STATUS_CODES = Set.of(400, 403, 422);
@@ -94,7 +95,8 @@ final class ClusterNodeSetApplier {
      * @param spec the fields that differ from the defaults; the API server validates them
      */
     ClusterNodeSetApplier(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
-        // Disable retries. The client would retry each SCHEMA_MISMATCH_MESSAGE for many seconds, and the caller retries anyway.
+        // Disable retries. The client would retry each SCHEMA_MISMATCH_MESSAGE for many seconds, and the caller retries
+        // anyway.
         this.client = client.newClient(
                         new RequestConfigBuilder(client.getConfiguration().getRequestConfig())
                                 .withRequestRetryBackoffLimit(0)
@@ -138,7 +140,8 @@ final class ClusterNodeSetApplier {
      * created.
      */
     private @Nullable ApplyResult applyTo(@Nullable GenericKubernetesResource existing) {
-        if (existing != null && SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
+        if (existing != null
+                && SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
             return new ApplyResult(existing.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         }
         String refusal;
@@ -148,15 +151,18 @@ final class ClusterNodeSetApplier {
             refusal = rejectionReasonOrThrow(e);
         }
         FieldValidation fieldValidation = validateEachField(existing);
-        boolean isPartial =
-                !fieldValidation.rejectedFields.isEmpty() && (existing != null || Collections.disjoint(fieldValidation.rejectedFields.keySet(), IMMUTABLE_FIELDS));
+        boolean isPartial = !fieldValidation.rejectedFields.isEmpty()
+                && (existing != null
+                        || Collections.disjoint(fieldValidation.rejectedFields.keySet(), IMMUTABLE_FIELDS));
         String message = fieldValidation.rejectedFields.isEmpty()
                 ? "the API server refuses the chart's clusterNodeSet as a whole: " + refusal
                 : describeRejectedFields(fieldValidation.rejectedFields);
         String partialHash = NodeUser.hash(specHash + fieldValidation.rejectedFields.keySet());
         GenericKubernetesResource set = existing;
         if (isPartial
-                && (existing == null || !SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(partialHash))) {
+                && (existing == null
+                        || !SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION)
+                                .equals(partialHash))) {
             set = write(existing, fieldValidation.acceptedSpec, partialHash);
         }
         if (set == null) {
@@ -173,7 +179,8 @@ final class ClusterNodeSetApplier {
      * stored spec, no field is reported as rejected.
      */
     private FieldValidation validateEachField(@Nullable GenericKubernetesResource existing) {
-        Map<String, Object> acceptedSpec = new TreeMap<>(existing == null ? Map.of() : existing.<Map<String, Object>>get("spec"));
+        Map<String, Object> acceptedSpec =
+                new TreeMap<>(existing == null ? Map.of() : existing.<Map<String, Object>>get("spec"));
         SortedMap<String, String> rejectedFields = new TreeMap<>();
         if (dryRun(existing, acceptedSpec).isPresent()) {
             return new FieldValidation(acceptedSpec, rejectedFields);
@@ -236,7 +243,8 @@ final class ClusterNodeSetApplier {
                         .withNewMetadata()
                         .withName(PodContract.CLUSTER_NODE_SET)
                         .withNamespace(namespace)
-                        .withUid(existing == null ? null : existing.getMetadata().getUid())
+                        .withUid(
+                                existing == null ? null : existing.getMetadata().getUid())
                         .addToAnnotations(APPLIED_HASH_ANNOTATION, applied)
                         .endMetadata()
                         .addToAdditionalProperties("spec", fields)

@@ -65,8 +65,8 @@ final class NodeSetEventSources {
                                 pod -> nodeSetIdFromLabel(pod, pod.getMetadata().getNamespace()))
                         // React only if the pod's Kubernetes node changes. Readiness changes arrive through the
                         // StatefulSet.
-                        .withOnUpdateFilter(
-                                (updated, before) -> !Placement.kubernetesNodeOf(updated).equals(Placement.kubernetesNodeOf(before)))
+                        .withOnUpdateFilter((updated, before) ->
+                                !Placement.kubernetesNodeOf(updated).equals(Placement.kubernetesNodeOf(before)))
                         .build(),
                 context);
     }

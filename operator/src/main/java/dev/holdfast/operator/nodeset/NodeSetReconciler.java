@@ -7,8 +7,8 @@ import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.operator.api.DeletionErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.ManagedResources;
-import dev.holdfast.operator.api.ResourceCounter;
 import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.api.ResourceCounter;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SpecChangeFilter;
 import dev.holdfast.operator.api.UnknownValues;
@@ -72,7 +72,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final Optional<ClusterNodeSetApplier> clusterNodeSet;
 
     /** Triggers reconciliations for changes that produce no Kubernetes event, such as another cluster's report. */
-    private final SimpleInboundEventSource<RedisNodeSet> reconcileTrigger = new SimpleInboundEventSource<>("other-clusters");
+    private final SimpleInboundEventSource<RedisNodeSet> reconcileTrigger =
+            new SimpleInboundEventSource<>("other-clusters");
 
     /** The last known credentials of each external node set, used when its Secret cannot be read. */
     private final Map<ResourceID, CachedCredentials> externalCredentialsCache = new ConcurrentHashMap<>();
@@ -87,7 +88,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     private final ResourceCounter<RedisNodeSet> colocatedMajoritySets =
             new ResourceCounter<>(SpreadCondition::reportsColocatedMajority);
-    private final ResourceCounter<RedisNodeSet> capacityExhaustedSets = new ResourceCounter<>(CapacityCondition::isExhaustedIn);
+    private final ResourceCounter<RedisNodeSet> capacityExhaustedSets =
+            new ResourceCounter<>(CapacityCondition::isExhaustedIn);
 
     /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
     private volatile @Nullable SecretStore secretStore;
@@ -137,7 +139,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     private Optional<ConfiguredCondition> configuredCondition(RedisNodeSet set) {
-        return clusterNodeSet.filter(_ -> dependencies.settings().isClusterNodeSet(set)).flatMap(it -> it.condition(set));
+        return clusterNodeSet
+                .filter(_ -> dependencies.settings().isClusterNodeSet(set))
+                .flatMap(it -> it.condition(set));
     }
 
     /**
@@ -159,8 +163,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         dependencies.sharedSets().setNodeSetCache(context.getPrimaryCache()::get, reconcileTrigger::propagateEvent);
         SecretStore opened = new SecretStore(dependencies.client(), secrets, operatorNamespace);
         secretStore = opened;
-        tenantDirectory = tenantDirectoryFactory.apply(
-                new Tenants.DirectoryContext(context.getPrimaryCache()::list, locks, opened, events, reconcileTrigger::propagateEvent));
+        tenantDirectory = tenantDirectoryFactory.apply(new Tenants.DirectoryContext(
+                context.getPrimaryCache()::list, locks, opened, events, reconcileTrigger::propagateEvent));
         NodeDependentResources objects = dependencies.dependentResources();
         List<EventSource<?, RedisNodeSet>> sources = new ArrayList<>(EventSourceUtils.dependentEventSources(
                 context, objects.services, objects.statefulSets, objects.disruptionBudgets, objects.networkPolicies));
@@ -218,7 +222,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         if (!hasCurrentCaches.getAsBoolean()) {
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
         }
-        externalCredentialsCache.keySet().removeIf(id -> !context.getPrimaryCache().contains(id));
+        externalCredentialsCache
+                .keySet()
+                .removeIf(id -> !context.getPrimaryCache().contains(id));
         Optional<String> unknown = UnknownValues.describeUnknownValue(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
@@ -226,7 +232,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         }
         return DeletionErrors.runIgnoringDeletion(dependencies.client(), set, () -> {
             Tenants tenants = Objects.requireNonNull(tenantDirectory).of(set);
-            Duration poll = new NodeSetReconciliation(dependencies, set, tenants, context).run(Objects.requireNonNull(secretStore));
+            Duration poll = new NodeSetReconciliation(dependencies, set, tenants, context)
+                    .run(Objects.requireNonNull(secretStore));
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(poll);
         });
     }
@@ -239,7 +246,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             String version =
                     set.getMetadata().getUid() + '/' + set.getMetadata().getGeneration();
             try {
-                NodeClient.Credentials read = ExternalCredentialsSecret.of(set, secrets).credentials();
+                NodeClient.Credentials read =
+                        ExternalCredentialsSecret.of(set, secrets).credentials();
                 externalCredentialsCache.put(id, new CachedCredentials(version, read));
                 return read;
             } catch (IllegalStateException | KubernetesClientException e) {

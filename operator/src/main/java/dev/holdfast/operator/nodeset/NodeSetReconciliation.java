@@ -124,7 +124,9 @@ final class NodeSetReconciliation {
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
             return new NodeSetStatusBuilder(
-                    set, Progress.fromStatus(set).orElseGet(() -> Progress.objectRejected(describeApplyErrors())), List.of());
+                    set,
+                    Progress.fromStatus(set).orElseGet(() -> Progress.objectRejected(describeApplyErrors())),
+                    List.of());
         }
         NodeFiles files = updated.get();
         PlacementAnalysis placement = analyzePlacement();
@@ -134,11 +136,12 @@ final class NodeSetReconciliation {
         PendingPodDiagnosis pending = new PendingPodDiagnosis(context.getSecondaryResources(Pod.class));
         Progress bootstrap = dependencies.bootstrap.bootstrapIfNeeded(set, files.credentials(), pending, errors);
         // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
-        Supplier<InspectionResult> inspect =
-                () -> bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new InspectionResult(List.of(), Map.of());
+        Supplier<InspectionResult> inspect = () ->
+                bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new InspectionResult(List.of(), Map.of());
         Supplier<List<Node>> inspection = () -> inspect.get().nodes();
         InspectionResult found = inspect.get();
-        List<Node> nodes = found.nodes().stream().map(pending::withPendingReason).toList();
+        List<Node> nodes =
+                found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCauses = found.failureCauses();
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
@@ -192,17 +195,22 @@ final class NodeSetReconciliation {
         NodeDependentResources objects = dependencies.dependentResources;
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(
-                dependencies.settings.operatorNamespace(), tenants.spansAllNamespaces(), dependencies.settings.operatorCidrs());
+                dependencies.settings.operatorNamespace(),
+                tenants.spansAllNamespaces(),
+                dependencies.settings.operatorCidrs());
         errors.applyOptional("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
-        new ApplyErrors().applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
+        new ApplyErrors()
+                .applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
         errors.applyOptional("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
-        errors.applyOptional("PodDisruptionBudget", () -> objects.disruptionBudgets.apply(set, wanted.disruptionBudgets(), context));
+        errors.applyOptional(
+                "PodDisruptionBudget", () -> objects.disruptionBudgets.apply(set, wanted.disruptionBudgets(), context));
         errors.applyOptional(
                 "StatefulSet",
                 () -> objects.statefulSets.apply(
                         set,
-                        wanted.statefulSets(objects.platformAssignsUserIds, placement.statefulSets(), placement::spreadRuleFor),
+                        wanted.statefulSets(
+                                objects.platformAssignsUserIds, placement.statefulSets(), placement::spreadRuleFor),
                         context));
     }
 
@@ -251,7 +259,8 @@ final class NodeSetReconciliation {
                 .toList();
         return dependencies
                 .nodeClient
-                .withAdminAccess(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
+                .withAdminAccess(
+                        set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
                 .stream()
                 .allMatch(new Outcome.Done<>(true)::equals);
     }
@@ -277,7 +286,8 @@ final class NodeSetReconciliation {
         if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
         }
-        Map<String, Instant> expected = dependencies.nodeClient.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
+        Map<String, Instant> expected =
+                dependencies.nodeClient.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
         tenants.recordExpectedQuorumTimes(expected);
         return expected.values().stream().max(Comparator.naturalOrder());
     }
@@ -287,11 +297,14 @@ final class NodeSetReconciliation {
      * change is delaying restarts.
      */
     private boolean replaceOutdatedPod(
-            NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatusBuilder status) {
-        Optional<Instant> heldUntil =
-                NodeCertificates.restartsBlockedUntil(files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
-        ReplacementPlan plan =
-                dependencies.replacement.replaceNextIfSafe(set, statefulSets, status.nodes, heldUntil, inspection, errors);
+            NodeFiles files,
+            List<StatefulSet> statefulSets,
+            Supplier<List<Node>> inspection,
+            NodeSetStatusBuilder status) {
+        Optional<Instant> heldUntil = NodeCertificates.restartsBlockedUntil(
+                files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
+        ReplacementPlan plan = dependencies.replacement.replaceNextIfSafe(
+                set, statefulSets, status.nodes, heldUntil, inspection, errors);
         status.replacement = status.bootstrap.isComplete() ? Optional.of(plan) : Optional.empty();
         return plan.isComplete() && heldUntil.isEmpty();
     }
@@ -301,7 +314,10 @@ final class NodeSetReconciliation {
      * because a rejected eviction would still count as a move.
      */
     private Optional<SpreadCondition> spreadPods(
-            PlacementAnalysis placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
+            PlacementAnalysis placement,
+            List<StatefulSet> statefulSets,
+            boolean isUpToDate,
+            Supplier<List<Node>> inspection) {
         return dependencies.spreader.moveNextIfSafe(
                 placement,
                 statefulSets,
@@ -339,7 +355,9 @@ final class NodeSetReconciliation {
 
     private Duration pollInterval(NodeSetStatusBuilder status) {
         if (status.isHealthy() && tenants.hasNoPendingRemovals()) {
-            return status.spread.filter(SpreadCondition::needsAnotherKubernetesNode).isPresent()
+            return status.spread
+                            .filter(SpreadCondition::needsAnotherKubernetesNode)
+                            .isPresent()
                     ? COLOCATED_POLL_INTERVAL
                     : HEALTHY_POLL_INTERVAL;
         }

@@ -111,8 +111,8 @@ final class NodeSetStatusBuilder {
         boolean isQuorate = hasQuorum();
         Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
         NonVotingNodes missing = NonVotingNodes.among(nodes);
-        String votes = votingCount() + " of " + nodeCount() + " Redis nodes vote, " + quorum + " needed" + missing.messageSuffix()
-                + quorumExpectedSuffix(expectedAt);
+        String votes = votingCount() + " of " + nodeCount() + " Redis nodes vote, " + quorum + " needed"
+                + missing.messageSuffix() + quorumExpectedSuffix(expectedAt);
         String strength = allVote() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
@@ -129,9 +129,17 @@ final class NodeSetStatusBuilder {
                                 appendSecretError(isQuorate ? votes : notReadyMessage(votes))));
         conditions
                 .set(Progress.CONDITION_TYPE, bootstrap.isComplete(), bootstrap.reason(), bootstrap.message())
-                .set(Progress.LEGACY_CONDITION_TYPE, bootstrap.isComplete(), bootstrap.legacyReason(), bootstrap.message())
+                .set(
+                        Progress.LEGACY_CONDITION_TYPE,
+                        bootstrap.isComplete(),
+                        bootstrap.legacyReason(),
+                        bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
-                .set("AllNodesVoting", allVote(), missing.misconfigurationReason(failureCauses).orElse(strength), votes)
+                .set(
+                        "AllNodesVoting",
+                        allVote(),
+                        missing.misconfigurationReason(failureCauses).orElse(strength),
+                        votes)
                 // The legacy name of AllNodesVoting, from format 0. Scripts wait for it, and know only two reasons.
                 .set("FullStrength", allVote(), strength, votes);
         if (applyErrorMessage.isEmpty()) {

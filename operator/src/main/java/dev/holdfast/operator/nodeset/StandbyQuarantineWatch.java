@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
 final class StandbyQuarantineWatch {
 
     private final NodeClient nodeClient;
-    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> leaderAdmissionPolicies = new CompletableFuture<>();
+    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> leaderAdmissionPolicies =
+            new CompletableFuture<>();
     private @Nullable WatchedSet watchedSet;
     private boolean isStopped;
 

@@ -96,7 +96,9 @@ final class JsonScanner {
         if (next == '\\') {
             state = State.IN_ESCAPE;
         } else if (next == '"') {
-            if (stringLength > maxStringChars && !token.isEmpty() && Character.isHighSurrogate(token.charAt(token.length() - 1))) {
+            if (stringLength > maxStringChars
+                    && !token.isEmpty()
+                    && Character.isHighSurrogate(token.charAt(token.length() - 1))) {
                 token.setLength(token.length() - 1);
             }
             tokenHandler.onString(finishToken(), stringLength);

@@ -16,7 +16,8 @@ final class Ownership {
     private static final String NAME_PREFIX = "holdfast-";
 
     /** Matches the suffixes that the names of a node set's objects have after the set's name. */
-    private static final Pattern NODE_SET_OBJECT_SUFFIX = Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
+    private static final Pattern NODE_SET_OBJECT_SUFFIX =
+            Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
 
     private static final Pattern REDIS_NODE_SUFFIX = Pattern.compile("-\\d");
     private static final Pattern REDIS_POD_SUFFIX = Pattern.compile("-\\d-0");
@@ -126,7 +127,8 @@ final class Ownership {
 
     private static boolean isNamedAfter(String set, Pattern suffix, String name) {
         return name.startsWith(NAME_PREFIX + set)
-                && suffix.matcher(name.substring(NAME_PREFIX.length() + set.length())).matches();
+                && suffix.matcher(name.substring(NAME_PREFIX.length() + set.length()))
+                        .matches();
     }
 
     /**

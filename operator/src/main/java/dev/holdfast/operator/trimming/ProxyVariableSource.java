@@ -64,8 +64,8 @@ public enum ProxyVariableSource {
                             .getData();
             Map<String, String> variables = new HashMap<>();
             Stream.concat(PROXY_VARIABLES.stream(), NO_PROXY_VARIABLES.stream())
-                    .forEach(key ->
-                            Optional.ofNullable(data.get(key)).ifPresent(value -> variables.put(key, decodeIfSecret(value))));
+                    .forEach(key -> Optional.ofNullable(data.get(key))
+                            .ifPresent(value -> variables.put(key, decodeIfSecret(value))));
             return variables;
         });
     }

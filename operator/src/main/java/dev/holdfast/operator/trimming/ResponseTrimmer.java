@@ -71,22 +71,28 @@ final class ResponseTrimmer {
         }
         boolean isCordoned =
                 path.group("plural").equals("nodes") && query.contains("fieldSelector=spec.unschedulable=true");
-        Optional<KindRule> known = isCordoned ? Optional.of(TrimRules.CORDONED_NODE_RULE) : TrimRules.of(path.group("plural"));
+        Optional<KindRule> known =
+                isCordoned ? Optional.of(TrimRules.CORDONED_NODE_RULE) : TrimRules.of(path.group("plural"));
         return known.map(kindRule -> {
             if (query.contains("watch=true")) {
                 return forWatch(kindRule);
             }
-            return isRead && !isSingleObject ? forList(kindRule) : new ResponseTrimmer(kindRule.shape(), UnaryOperator.identity());
+            return isRead && !isSingleObject
+                    ? forList(kindRule)
+                    : new ResponseTrimmer(kindRule.shape(), UnaryOperator.identity());
         });
     }
 
     private static ResponseTrimmer forList(KindRule kindRule) {
         return new ResponseTrimmer(
                 fields().with(scalar(64), "apiVersion", "kind")
-                        .with(fields().with(scalar(MAX_CONTINUE_TOKEN_CHARS), "resourceVersion", "continue"), "metadata")
+                        .with(
+                                fields().with(scalar(MAX_CONTINUE_TOKEN_CHARS), "resourceVersion", "continue"),
+                                "metadata")
                         .with(
                                 items(Integer.MAX_VALUE, kindRule.shape())
-                                        .where((item, _) -> kindRule.shouldCache().test(item)),
+                                        .where((item, _) ->
+                                                kindRule.shouldCache().test(item)),
                                 "items"),
                 UnaryOperator.identity());
     }
@@ -99,7 +105,9 @@ final class ResponseTrimmer {
         return new ResponseTrimmer(fields().with(scalar(64), "type").with(kindRule.shape(), "object"), event -> {
             boolean isChange =
                     Set.of("ADDED", "MODIFIED").contains(event.path("type").asText());
-            return isChange && !kindRule.shouldCache().test(event.path("object")) ? event.put("type", "DELETED") : event;
+            return isChange && !kindRule.shouldCache().test(event.path("object"))
+                    ? event.put("type", "DELETED")
+                    : event;
         });
     }
 

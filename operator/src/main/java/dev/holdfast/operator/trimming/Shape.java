@@ -48,7 +48,8 @@ sealed interface Shape {
      * @param unlistedFieldShape returns the shape of a field that is not listed, given its name and the resource as parsed so far;
      *     null skips the field
      */
-    record Fields(Map<String, Shape> listedFields, BiFunction<String, JsonNode, @Nullable Shape> unlistedFieldShape) implements Shape {
+    record Fields(Map<String, Shape> listedFields, BiFunction<String, JsonNode, @Nullable Shape> unlistedFieldShape)
+            implements Shape {
 
         Fields with(Shape shape, String... names) {
             Map<String, Shape> more = new HashMap<>(listedFields);
@@ -92,5 +93,6 @@ sealed interface Shape {
      * @param postProcessor receives the trimmed object and the names of the top-level fields that were truncated; may modify
      *     the object
      */
-    record Resource(Fields fields, int budgetBytes, BiConsumer<ObjectNode, Set<String>> postProcessor) implements Shape {}
+    record Resource(Fields fields, int budgetBytes, BiConsumer<ObjectNode, Set<String>> postProcessor)
+            implements Shape {}
 }

@@ -3,8 +3,8 @@ package dev.holdfast.operator.trimming;
 import static dev.holdfast.operator.trimming.Shape.ANY_VALUE;
 import static dev.holdfast.operator.trimming.Shape.fields;
 import static dev.holdfast.operator.trimming.Shape.items;
-import static dev.holdfast.operator.trimming.Shape.stringPrefix;
 import static dev.holdfast.operator.trimming.Shape.scalar;
+import static dev.holdfast.operator.trimming.Shape.stringPrefix;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -59,7 +59,8 @@ final class TrimRules {
      * The fields of a Kubernetes {@code Status} object, which is the response to a rejected request and to some
      * deletions. Its message is truncated, because it may repeat user input.
      */
-    private static final Fields API_STATUS_FIELDS = fields().with(SHORT_SCALAR, "apiVersion", "kind", "status", "code", "reason")
+    private static final Fields API_STATUS_FIELDS = fields().with(
+                    SHORT_SCALAR, "apiVersion", "kind", "status", "code", "reason")
             .with(stringPrefix(4 * KIB), "message")
             .with(ANY_VALUE, "details");
 
@@ -71,17 +72,25 @@ final class TrimRules {
     private static final Set<String> OPERATOR_FIELD_MANAGERS = Set.of("distributedlock", "redisnodeset");
 
     private static final Fields IDENTITY_FIELDS = fields().with(OBJECT_NAME, "name")
-            .with(SHORT_SCALAR, "namespace", "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp");
+            .with(
+                    SHORT_SCALAR,
+                    "namespace",
+                    "uid",
+                    "resourceVersion",
+                    "generation",
+                    "creationTimestamp",
+                    "deletionTimestamp");
 
-    private static final Fields OWNER_REFERENCE_FIELDS =
-            fields().with(OBJECT_NAME, "name").with(SHORT_SCALAR, "apiVersion", "kind", "uid", "controller", "blockOwnerDeletion");
+    private static final Fields OWNER_REFERENCE_FIELDS = fields().with(OBJECT_NAME, "name")
+            .with(SHORT_SCALAR, "apiVersion", "kind", "uid", "controller", "blockOwnerDeletion");
 
-    private static final Shape CONTROLLER_OWNER_ONLY =
-            items(1, OWNER_REFERENCE_FIELDS).where((owner, _) -> owner.path("controller").asBoolean());
+    private static final Shape CONTROLLER_OWNER_ONLY = items(1, OWNER_REFERENCE_FIELDS)
+            .where((owner, _) -> owner.path("controller").asBoolean());
 
     private static final Fields HOLDFAST_KEYS = fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
 
-    private static final Fields KEPT_ANNOTATIONS = HOLDFAST_KEYS.with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
+    private static final Fields KEPT_ANNOTATIONS = HOLDFAST_KEYS
+            .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
             .with(OBJECT_NAME, "holdfast.dev/older-sidecar")
             .with(
                     SHORT_SCALAR,
@@ -113,7 +122,8 @@ final class TrimRules {
      */
     private static final int MAX_CREDENTIAL_CHARS = 342 * KIB;
 
-    private static final Fields NODE_SET_SECRET_DATA = fields().with(scalar(KIB), "username", "password", "operator-password")
+    private static final Fields NODE_SET_SECRET_DATA = fields().with(
+                    scalar(KIB), "username", "password", "operator-password")
             .with(scalar(MAX_SECRET_VALUE_CHARS), "users.acl", "redis.conf", "ca.crt", "ca.key", "tls.crt", "tls.key")
             .andOtherFields();
 
@@ -142,37 +152,54 @@ final class TrimRules {
 
     private static final Map<String, KindRule> RULES_BY_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new KindRule(lockShape(), _ -> true)),
-            Map.entry("redisnodesets", new KindRule(customResourceShape(fields().andOtherFields(), 128 * KIB), _ -> true)),
+            Map.entry(
+                    "redisnodesets",
+                    new KindRule(customResourceShape(fields().andOtherFields(), 128 * KIB), _ -> true)),
             Map.entry("pods", new KindRule(podShape(), Ownership::usesLocksOrIsRedisPod)),
             Map.entry(
                     "secrets",
-                    new KindRule(CACHED_SECRET_SHAPE, it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))
+                    new KindRule(
+                                    CACHED_SECRET_SHAPE,
+                                    it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))
                             .alsoCaching(Ownership::isOrphanedLockObject)),
             Map.entry("services", serviceRule().alsoCaching(Ownership::isOrphanedService)),
             Map.entry(
                     "endpointslices",
                     serverSideApplyRule(
                                     Ownership::isExpectedOwnerOrLock,
-                                    API_STATUS_FIELDS.with(SHORT_SCALAR, "addressType").with(ANY_VALUE, "endpoints", "ports"),
+                                    API_STATUS_FIELDS
+                                            .with(SHORT_SCALAR, "addressType")
+                                            .with(ANY_VALUE, "endpoints", "ports"),
                                     16 * KIB)
                             .alsoCaching(Ownership::isOrphanedSlice)),
             Map.entry(
                     "rolebindings",
-                    serverSideApplyRule(Ownership::isExpectedOwner, API_STATUS_FIELDS.with(ANY_VALUE, "roleRef", "subjects"), 8 * KIB)
+                    serverSideApplyRule(
+                                    Ownership::isExpectedOwner,
+                                    API_STATUS_FIELDS.with(ANY_VALUE, "roleRef", "subjects"),
+                                    8 * KIB)
                             .alsoCaching(Ownership::isOrphanedLockObject)),
             Map.entry(
                     "statefulsets",
                     // Users choose labels with podLabels. Without them in the cache, each comparison would fail.
-                    serverSideApplyRule(Ownership::isExpectedOwner, statefulSetFields(), KEPT_LABELS.andOtherFields(), KEPT_ANNOTATIONS, 48 * KIB)
+                    serverSideApplyRule(
+                                    Ownership::isExpectedOwner,
+                                    statefulSetFields(),
+                                    KEPT_LABELS.andOtherFields(),
+                                    KEPT_ANNOTATIONS,
+                                    48 * KIB)
                             .alsoCaching(Ownership::isAdoptableRedisStatefulSet)),
             Map.entry(
                     "networkpolicies",
-                    serverSideApplyRule(Ownership::isExpectedOwner, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), 8 * KIB).alsoCaching(Ownership::isOrphanedNodeSetObject)),
+                    serverSideApplyRule(Ownership::isExpectedOwner, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), 8 * KIB)
+                            .alsoCaching(Ownership::isOrphanedNodeSetObject)),
             Map.entry(
                     "poddisruptionbudgets",
                     serverSideApplyRule(
                                     Ownership::isExpectedOwner,
-                                    API_STATUS_FIELDS.with(ANY_VALUE, "spec").with(fields().with(SHORT_SCALAR, "disruptionsAllowed"), "status"),
+                                    API_STATUS_FIELDS
+                                            .with(ANY_VALUE, "spec")
+                                            .with(fields().with(SHORT_SCALAR, "disruptionsAllowed"), "status"),
                                     8 * KIB)
                             .alsoCaching(Ownership::isOrphanedNodeSetObject)),
             Map.entry("events", uncachedRule(eventFields())),
@@ -196,17 +223,26 @@ final class TrimRules {
             case CACHED -> CACHED_SECRET_SHAPE;
             case CREDENTIALS ->
                 new Resource(
-                        API_STATUS_FIELDS.with(IDENTITY_FIELDS, "metadata")
+                        API_STATUS_FIELDS
+                                .with(IDENTITY_FIELDS, "metadata")
                                 .with(
-                                        fields().with(stringPrefix(MAX_CREDENTIAL_CHARS), "username", "password", "ca.crt")
-                                                .with(stringPrefix(MAX_SECRET_VALUE_CHARS), "second-password", "ca.key"),
+                                        fields().with(
+                                                        stringPrefix(MAX_CREDENTIAL_CHARS),
+                                                        "username",
+                                                        "password",
+                                                        "ca.crt")
+                                                .with(
+                                                        stringPrefix(MAX_SECRET_VALUE_CHARS),
+                                                        "second-password",
+                                                        "ca.key"),
                                         "data"),
                         0,
                         (_, _) -> {});
             case METADATA ->
                 new Resource(
                         // Dropping managedFields is safe, because an update without them leaves them unchanged.
-                        API_STATUS_FIELDS.with(IDENTITY_FIELDS.andOtherFields(name -> !name.equals("managedFields")), "metadata"),
+                        API_STATUS_FIELDS.with(
+                                IDENTITY_FIELDS.andOtherFields(name -> !name.equals("managedFields")), "metadata"),
                         SecretView.MAX_METADATA_BYTES,
                         markIfTruncated("metadata"));
         };
@@ -231,11 +267,13 @@ final class TrimRules {
      *     long annotations
      */
     private static Resource customResourceShape(Fields spec, int budgetBytes) {
-        Fields condition = fields().with(SHORT_SCALAR, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
+        Fields condition = fields().with(
+                        SHORT_SCALAR, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(stringPrefix(8 * KIB), "message");
-        Fields holder = fields().with(OBJECT_NAME, "pod").with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
-        Fields term =
-                fields().with(OBJECT_NAME, "pod", "message").with(SHORT_SCALAR, "slot", "fencingToken", "since", "until", "ended");
+        Fields holder =
+                fields().with(OBJECT_NAME, "pod").with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
+        Fields term = fields().with(OBJECT_NAME, "pod", "message")
+                .with(SHORT_SCALAR, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(DistributedLockStatus.LONGEST_HISTORY, term), "history")
                 .with(SHORT_SCALAR, "barred", "cluster", "shards")
@@ -246,19 +284,24 @@ final class TrimRules {
                 .andOtherFields();
         // Keep all of Holdfast's annotations, because a change of any of them triggers the reconciliation of a node
         // set.
-        Shape annotations = HOLDFAST_KEYS.with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
+        Shape annotations = HOLDFAST_KEYS
+                .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
                 .with(OBJECT_NAME, "holdfast.dev/applied")
                 .with(stringPrefix(2 * KIB), PodContract.HAND_OVER_ANNOTATION)
                 .with(SHORT_SCALAR, PodContract.THIS_CLUSTER_ONLY_ANNOTATION, "holdfast.dev/replaces-cluster");
         Shape labels = fields().with(SHORT_SCALAR, PodContract.NODES_LABEL);
         return new Resource(
-                API_STATUS_FIELDS.with(IDENTITY_FIELDS.with(annotations, "annotations").with(labels, "labels"), "metadata")
+                API_STATUS_FIELDS
+                        .with(IDENTITY_FIELDS.with(annotations, "annotations").with(labels, "labels"), "metadata")
                         .with(spec, "spec")
                         .with(status, "status"),
                 budgetBytes,
                 (resource, truncatedFields) -> {
                     if (truncatedFields.contains("spec")) {
-                        annotate(resource, UnknownValues.UNKNOWN_VALUE_ANNOTATION, "a spec of more than " + budgetBytes / KIB + " KiB");
+                        annotate(
+                                resource,
+                                UnknownValues.UNKNOWN_VALUE_ANNOTATION,
+                                "a spec of more than " + budgetBytes / KIB + " KiB");
                     }
                 });
     }
@@ -266,11 +309,19 @@ final class TrimRules {
     private static Resource podShape() {
         // Limit labels by count, so that they do not use up the size budget for Holdfast's annotations.
         Fields labels = new Fields(
-                Map.of(), (key, pod) -> pod.at("/metadata/labels").size() < MAX_POD_LABELS ? SHORT_SCALAR : HOLDFAST_KEYS.shapeOf(key, pod));
-        Fields metadata = IDENTITY_FIELDS.with(CONTROLLER_OWNER_ONLY, "ownerReferences")
-                .with(labels.with(SHORT_SCALAR, Labels.NODE_SET, Labels.EXCLUDE_FROM_BACKUP, "controller-revision-hash"), "labels")
+                Map.of(),
+                (key, pod) -> pod.at("/metadata/labels").size() < MAX_POD_LABELS
+                        ? SHORT_SCALAR
+                        : HOLDFAST_KEYS.shapeOf(key, pod));
+        Fields metadata = IDENTITY_FIELDS
+                .with(CONTROLLER_OWNER_ONLY, "ownerReferences")
                 .with(
-                        HOLDFAST_KEYS.with(
+                        labels.with(
+                                SHORT_SCALAR, Labels.NODE_SET, Labels.EXCLUDE_FROM_BACKUP, "controller-revision-hash"),
+                        "labels")
+                .with(
+                        HOLDFAST_KEYS
+                                .with(
                                         scalar(8 * KIB),
                                         PodContract.LOCKS_ANNOTATION,
                                         PodContract.NODE_SETS_ANNOTATION,
@@ -281,13 +332,15 @@ final class TrimRules {
                                         PodContract.ON_LOST_ANNOTATION,
                                         "controller.kubernetes.io/pod-deletion-cost"),
                         "annotations");
-        Shape ports = items(100, fields().with(SHORT_SCALAR, "name", "containerPort")).where((port, _) -> port.has("name"));
+        Shape ports =
+                items(100, fields().with(SHORT_SCALAR, "name", "containerPort")).where((port, _) -> port.has("name"));
         Shape containers = items(10, fields().with(ports, "ports"))
                 .where((container, _) -> !container.path("ports").isEmpty());
         Shape gates = items(PodContract.MOST_LOCKS, fields().with(scalar(80), "conditionType"))
                 .where((gate, _) -> isHoldfastCondition(gate.path("conditionType")));
         Shape initContainers = items(
-                        11, fields().with(ports, "ports").with(SHORT_SCALAR, "name").with(OBJECT_NAME, "image"))
+                        11,
+                        fields().with(ports, "ports").with(SHORT_SCALAR, "name").with(OBJECT_NAME, "image"))
                 .where((container, _) -> !container.path("ports").isEmpty() || isSidecar(container));
         Fields spec = fields().with(OBJECT_NAME, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
@@ -313,8 +366,8 @@ final class TrimRules {
                         || isUnscheduledRedisNode(it, pod)
                         || Set.of("Ready", "ContainersReady")
                                 .contains(it.path("type").asText()));
-        Fields state =
-                fields().with(fields().with(SHORT_SCALAR, "startedAt", "finishedAt", "exitCode"), "running", "terminated");
+        Fields state = fields().with(
+                        fields().with(SHORT_SCALAR, "startedAt", "finishedAt", "exitCode"), "running", "terminated");
         Shape sidecar = items(
                         1,
                         fields().with(SHORT_SCALAR, "name", "started")
@@ -330,10 +383,12 @@ final class TrimRules {
                                 .path(PodContract.START_ANNOTATION)
                                 .asText()
                                 .equals(Start.WhenHeld.name())
-                        || contradictsPodPhase(container, pod.at("/status/phase").asText()));
+                        || contradictsPodPhase(
+                                container, pod.at("/status/phase").asText()));
         // Keep the waiting message, because the node set's status reports why the kubelet cannot start a Redis pod.
         Fields waiting = fields().with(SHORT_SCALAR, "reason").with(stringPrefix(400), "message");
-        Shape redis = items(1, fields().with(stringPrefix(512), "image").with(fields().with(waiting, "waiting"), "state"))
+        Shape redis = items(
+                        1, fields().with(stringPrefix(512), "image").with(fields().with(waiting, "waiting"), "state"))
                 .where((container, _) -> container.at("/state/waiting").has("message"));
         return new Fields(
                         Map.of(),
@@ -376,7 +431,9 @@ final class TrimRules {
                 .valueStream()
                 .filter(TrimRules::isSidecar)
                 .forEach(sidecar -> annotate(
-                        pod, TrimAnnotations.SIDECAR_IMAGE, sidecar.path("image").asText()));
+                        pod,
+                        TrimAnnotations.SIDECAR_IMAGE,
+                        sidecar.path("image").asText()));
     }
 
     /**
@@ -410,7 +467,8 @@ final class TrimRules {
             return isConfiguration ? stringPrefix(MAX_SECRET_VALUE_CHARS) : null;
         });
         return new Resource(
-                API_STATUS_FIELDS.with(metadataFields(owner), "metadata")
+                API_STATUS_FIELDS
+                        .with(metadataFields(owner), "metadata")
                         .with(OBJECT_NAME, "type", "immutable")
                         .with(data, "data"),
                 2 * KIB,
@@ -423,8 +481,14 @@ final class TrimRules {
         Fields ofNode = KEPT_ANNOTATIONS.andOtherFields();
         Shape annotations = new Fields(
                 Map.of(),
-                (key, service) -> (Ownership.hasRedisNodeName(service) ? ofNode : KEPT_ANNOTATIONS).shapeOf(key, service));
-        Resource shape = serverSideApplyRule(Ownership::isExpectedOwnerOrLock, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), KEPT_LABELS, annotations, 8 * KIB)
+                (key, service) ->
+                        (Ownership.hasRedisNodeName(service) ? ofNode : KEPT_ANNOTATIONS).shapeOf(key, service));
+        Resource shape = serverSideApplyRule(
+                        Ownership::isExpectedOwnerOrLock,
+                        API_STATUS_FIELDS.with(ANY_VALUE, "spec"),
+                        KEPT_LABELS,
+                        annotations,
+                        8 * KIB)
                 .shape();
         return new KindRule(
                 new Resource(shape.fields(), shape.budgetBytes(), (service, truncatedFields) -> {
@@ -447,13 +511,20 @@ final class TrimRules {
     }
 
     private static Fields statefulSetFields() {
-        Fields spread = fields().with(SHORT_SCALAR, "whenUnsatisfiable", "minDomains").andOtherFields();
+        Fields spread =
+                fields().with(SHORT_SCALAR, "whenUnsatisfiable", "minDomains").andOtherFields();
         Fields pod = keepingPath(fields().andOtherFields(), "affinity", "podAntiAffinity")
                 .with(items(8, spread), "topologySpreadConstraints");
         Fields claim = keepingPath(SHORT_SCALAR, "spec", "resources", "requests", "storage");
-        return API_STATUS_FIELDS.with(keepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
+        return API_STATUS_FIELDS
+                .with(keepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
                 .with(
-                        fields().with(SHORT_SCALAR, "observedGeneration", "replicas", "readyReplicas", "updatedReplicas")
+                        fields().with(
+                                        SHORT_SCALAR,
+                                        "observedGeneration",
+                                        "replicas",
+                                        "readyReplicas",
+                                        "updatedReplicas")
                                 .with(OBJECT_NAME, "updateRevision"),
                         "status");
     }
@@ -463,18 +534,23 @@ final class TrimRules {
      * size budget allows.
      */
     private static Fields keepingPath(Shape value, String name, String... names) {
-        Shape inner = names.length == 0 ? value : keepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
+        Shape inner =
+                names.length == 0 ? value : keepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
         return fields().with(inner, name).andOtherFields();
     }
 
     private static Fields volumeClaimFields() {
-        return API_STATUS_FIELDS.with(
-                        IDENTITY_FIELDS.with(fields().with(SHORT_SCALAR, Labels.MANAGED_BY, Labels.EXCLUDE_FROM_BACKUP), "labels"), "metadata")
+        return API_STATUS_FIELDS
+                .with(
+                        IDENTITY_FIELDS.with(
+                                fields().with(SHORT_SCALAR, Labels.MANAGED_BY, Labels.EXCLUDE_FROM_BACKUP), "labels"),
+                        "metadata")
                 .with(fields().with(OBJECT_NAME, "volumeName"), "spec");
     }
 
     private static Fields eventFields() {
-        return API_STATUS_FIELDS.with(IDENTITY_FIELDS, "metadata")
+        return API_STATUS_FIELDS
+                .with(IDENTITY_FIELDS, "metadata")
                 .with(SHORT_SCALAR, "lastTimestamp")
                 .with(fields().with(SHORT_SCALAR, "kind", "uid").with(OBJECT_NAME, "name"), "involvedObject");
     }
@@ -492,14 +568,17 @@ final class TrimRules {
      * whether it lacks pods.
      */
     private static Fields workloadFields() {
-        Fields metadata = IDENTITY_FIELDS.with(CONTROLLER_OWNER_ONLY, "ownerReferences")
+        Fields metadata = IDENTITY_FIELDS
+                .with(CONTROLLER_OWNER_ONLY, "ownerReferences")
                 .with(fields().with(SHORT_SCALAR, "deployment.kubernetes.io/revision"), "annotations");
         Fields template = fields().with(
                         fields().with(fields().with(stringPrefix(64), PodContract.LOCKS_ANNOTATION), "annotations"),
                         "metadata");
-        Fields status = fields().with(SHORT_SCALAR, "replicas", "active", "currentNumberScheduled", "desiredNumberScheduled")
+        Fields status = fields().with(
+                        SHORT_SCALAR, "replicas", "active", "currentNumberScheduled", "desiredNumberScheduled")
                 .with(items(8, fields().with(SHORT_SCALAR, "status")), "conditions");
-        return API_STATUS_FIELDS.with(metadata, "metadata")
+        return API_STATUS_FIELDS
+                .with(metadata, "metadata")
                 .with(fields().with(SHORT_SCALAR, "replicas").with(template, "template"), "spec")
                 .with(status, "status");
     }
@@ -508,15 +587,18 @@ final class TrimRules {
      * Returns the rule for a kind that the operator writes with server-side apply. It keeps the operator's
      * managedFields entry, which the SDK uses for its comparison.
      */
-    private static KindRule serverSideApplyRule(BiPredicate<JsonNode, JsonNode> owners, Fields content, int budgetBytes) {
+    private static KindRule serverSideApplyRule(
+            BiPredicate<JsonNode, JsonNode> owners, Fields content, int budgetBytes) {
         return serverSideApplyRule(owners, content, KEPT_LABELS, KEPT_ANNOTATIONS, budgetBytes);
     }
 
     private static KindRule serverSideApplyRule(
             BiPredicate<JsonNode, JsonNode> owners, Fields content, Shape labels, Shape annotations, int budgetBytes) {
-        Shape managed = items(1, fields().with(SHORT_SCALAR, "manager", "operation").andOtherFields())
-                .where((entry, _) -> OPERATOR_FIELD_MANAGERS.contains(entry.path("manager").asText())
-                        && entry.path("operation").asText().equals("Apply"));
+        Shape managed = items(
+                        1, fields().with(SHORT_SCALAR, "manager", "operation").andOtherFields())
+                .where((entry, _) ->
+                        OPERATOR_FIELD_MANAGERS.contains(entry.path("manager").asText())
+                                && entry.path("operation").asText().equals("Apply"));
         Fields metadata = metadataFields(items(1, OWNER_REFERENCE_FIELDS).where(owners))
                 .with(labels, "labels")
                 .with(annotations, "annotations")
@@ -535,7 +617,10 @@ final class TrimRules {
     }
 
     private static Fields metadataFields(Shape owner) {
-        return IDENTITY_FIELDS.with(KEPT_LABELS, "labels").with(KEPT_ANNOTATIONS, "annotations").with(owner, "ownerReferences");
+        return IDENTITY_FIELDS
+                .with(KEPT_LABELS, "labels")
+                .with(KEPT_ANNOTATIONS, "annotations")
+                .with(owner, "ownerReferences");
     }
 
     private static BiConsumer<ObjectNode, Set<String>> markIfTruncated(String part) {

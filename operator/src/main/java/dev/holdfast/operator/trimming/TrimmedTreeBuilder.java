@@ -6,10 +6,10 @@ import com.fasterxml.jackson.databind.node.ContainerNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
+import dev.holdfast.operator.trimming.Shape.AnyValue;
 import dev.holdfast.operator.trimming.Shape.Fields;
 import dev.holdfast.operator.trimming.Shape.Items;
 import dev.holdfast.operator.trimming.Shape.Resource;
-import dev.holdfast.operator.trimming.Shape.AnyValue;
 import dev.holdfast.operator.trimming.Shape.Scalar;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -84,7 +84,8 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
         }
         ContainerNode<?> node = isObject ? NODE_FACTORY.objectNode() : NODE_FACTORY.arrayNode();
         addToParent(node);
-        openContainers.push(new OpenContainer(shape, node, remainingBudgetBytes, truncatedFields.contains(topLevelField)));
+        openContainers.push(
+                new OpenContainer(shape, node, remainingBudgetBytes, truncatedFields.contains(topLevelField)));
         if (shape instanceof Resource) {
             resource = node;
             truncatedFields.clear();
@@ -137,7 +138,9 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
         }
         if (expectsFieldName()) {
             onFieldName(prefix, size);
-        } else if (nextShape == null || size <= maxStringChars() || (nextShape instanceof Scalar scalar && scalar.keepsPrefix())) {
+        } else if (nextShape == null
+                || size <= maxStringChars()
+                || (nextShape instanceof Scalar scalar && scalar.keepsPrefix())) {
             onValue(NODE_FACTORY.textNode(prefix), size);
         } else {
             truncatedFields.add(topLevelField);
@@ -159,7 +162,9 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
     }
 
     private boolean expectsFieldName() {
-        return fieldName == null && !openContainers.isEmpty() && openContainers.element().node.isObject();
+        return fieldName == null
+                && !openContainers.isEmpty()
+                && openContainers.element().node.isObject();
     }
 
     private void onFieldName(String prefix, int size) {
@@ -221,7 +226,8 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
      * Removes the value that was just added, if it is an array item that fails the filter or exceeds the item limit.
      */
     private void dropItemIfRejected(int budgetBefore, boolean wasTruncated) {
-        if (openContainers.element().shape instanceof Items items && openContainers.element().node instanceof ArrayNode list) {
+        if (openContainers.element().shape instanceof Items items
+                && openContainers.element().node instanceof ArrayNode list) {
             boolean isWanted = items.itemFilter().test(list.get(list.size() - 1), resource);
             if (!isWanted || list.size() > items.maxItems()) {
                 list.remove(list.size() - 1);

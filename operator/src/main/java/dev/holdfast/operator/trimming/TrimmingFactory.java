@@ -17,7 +17,9 @@ public final class TrimmingFactory implements HttpClient.Factory {
 
     /** Returns a copy of the configuration that enables response trimming. */
     public static Config withTrimmingEnabled(Config config) {
-        return new ConfigBuilder(config).addToCustomHeaders(TRIMMING_MARKER_HEADER, "true").build();
+        return new ConfigBuilder(config)
+                .addToCustomHeaders(TRIMMING_MARKER_HEADER, "true")
+                .build();
     }
 
     /** Returns a factory whose clients always trim, and report the state of their watches to the given tracker. */
@@ -29,7 +31,8 @@ public final class TrimmingFactory implements HttpClient.Factory {
     public HttpClient.Builder newBuilder(Config config) {
         boolean trims =
                 config.getCustomHeaders() != null && config.getCustomHeaders().containsKey(TRIMMING_MARKER_HEADER);
-        HttpClient.Factory factory = trims ? reportingTo(new WatchTracker(System::nanoTime)) : new JdkHttpClientFactory();
+        HttpClient.Factory factory =
+                trims ? reportingTo(new WatchTracker(System::nanoTime)) : new JdkHttpClientFactory();
         return factory.newBuilder(config);
     }
 

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.trimming;
 
-import dev.holdfast.operator.watches.PingingWatchListener;
 import dev.holdfast.operator.watches.IdleTimeoutBodySubscriber;
+import dev.holdfast.operator.watches.PingingWatchListener;
 import dev.holdfast.operator.watches.WatchTracker;
 import java.io.IOException;
 import java.net.Authenticator;
@@ -54,18 +54,21 @@ final class TrimmingHttpClient extends HttpClient {
     @Override
     public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> bodyHandler)
             throws IOException, InterruptedException {
-        return delegate.send(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
+        return delegate.send(
+                IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(HttpRequest request, BodyHandler<T> bodyHandler) {
-        return delegate.sendAsync(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
+        return delegate.sendAsync(
+                IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(
             HttpRequest request, BodyHandler<T> bodyHandler, PushPromiseHandler<T> pushes) {
-        return delegate.sendAsync(IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler), pushes);
+        return delegate.sendAsync(
+                IdleTimeoutBodySubscriber.limitWatchDuration(request), wrapBodyHandler(request, bodyHandler), pushes);
     }
 
     @Override

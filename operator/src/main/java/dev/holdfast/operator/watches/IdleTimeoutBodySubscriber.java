@@ -68,7 +68,8 @@ public final class IdleTimeoutBodySubscriber<T> implements BodySubscriber<T> {
                 return new IdleTimeoutBodySubscriber<>(delegate.apply(response), idleTimeout, () -> {});
             }
             WatchTracker.TrackedWatch watch = watchTracker.register(path, idleTimeout::isRunning, () -> {});
-            return new IdleTimeoutBodySubscriber<>(delegate.apply(response), idleTimeout, () -> watch.confirmDeliveredUpTo(watchTracker.nowNanos()));
+            return new IdleTimeoutBodySubscriber<>(
+                    delegate.apply(response), idleTimeout, () -> watch.confirmDeliveredUpTo(watchTracker.nowNanos()));
         };
     }
 

@@ -44,7 +44,8 @@ public final class PingingWatchListener implements WebSocket.Listener {
     public static CompletableFuture<WebSocket> open(
             WebSocket.Builder builder, URI uri, WebSocket.Listener delegate, WatchTracker watchTracker) {
         return builder.buildAsync(
-                        IdleTimeoutBodySubscriber.withTimeoutSeconds(ThreadLocalRandom.current().nextInt(30, 41), uri),
+                        IdleTimeoutBodySubscriber.withTimeoutSeconds(
+                                ThreadLocalRandom.current().nextInt(30, 41), uri),
                         new PingingWatchListener(watchTracker, uri.getPath(), delegate))
                 .whenComplete((_, failure) -> {
                     if (failure != null
@@ -57,7 +58,8 @@ public final class PingingWatchListener implements WebSocket.Listener {
 
     @Override
     public void onOpen(WebSocket socket) {
-        watch = watchTracker.register(path, () -> idleTimeout.isRunning() && !socket.isOutputClosed(), () -> ping(socket));
+        watch = watchTracker.register(
+                path, () -> idleTimeout.isRunning() && !socket.isOutputClosed(), () -> ping(socket));
         delegate.onOpen(socket);
         idleTimeout.start(() -> ping(socket), timeout -> {
             socket.abort();

@@ -37,7 +37,8 @@ public final class WatchTracker {
      * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
      * stop the routing.
      */
-    private static final Pattern ROUTING_WATCH_PATHS = Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
+    private static final Pattern ROUTING_WATCH_PATHS =
+            Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
 
     private final LongSupplier nanoClock;
     private final List<TrackedWatch> watches = new ArrayList<>();
@@ -120,12 +121,14 @@ public final class WatchTracker {
 
     /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
     public synchronized boolean areRoutingWatchesCurrent() {
-        return staleWatches().noneMatch(it -> ROUTING_WATCH_PATHS.matcher(it.path).matches());
+        return staleWatches()
+                .noneMatch(it -> ROUTING_WATCH_PATHS.matcher(it.path).matches());
     }
 
     /** Whether routing is possible, and every watch that is not stale has delivered all events up to this time. */
     public synchronized boolean haveCaughtUpWith(long timeNanos) {
-        return areRoutingWatchesCurrent() && watches.stream().allMatch(it -> it.confirmedUpToNanos - timeNanos >= 0 || it.isStale());
+        return areRoutingWatchesCurrent()
+                && watches.stream().allMatch(it -> it.confirmedUpToNanos - timeNanos >= 0 || it.isStale());
     }
 
     private Stream<TrackedWatch> staleWatches() {
@@ -134,7 +137,8 @@ public final class WatchTracker {
 
     /** Logs the paths of the stale watches, if they have changed since the last call. */
     public synchronized void logStale() {
-        List<String> paths = staleWatches().map(it -> it.path).distinct().sorted().toList();
+        List<String> paths =
+                staleWatches().map(it -> it.path).distinct().sorted().toList();
         if (!paths.isEmpty() && !paths.equals(lastLoggedStalePaths)) {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))

@@ -12,9 +12,9 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.trimming.ProxyVariableSource;
-import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import dev.holdfast.operator.webhook.InjectionDecision.Deny;
 import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import dev.holdfast.operator.webhook.InjectionDecision.Skip;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LimitRange;
@@ -65,11 +65,16 @@ public final class AdmissionHandler {
     private final BiConsumer<String, String> decisionCounter;
     private final Duration decisionTimeout;
 
-    public AdmissionHandler(InjectionSettings settings, ClusterLookup lookup, BiConsumer<String, String> decisionCounter) {
+    public AdmissionHandler(
+            InjectionSettings settings, ClusterLookup lookup, BiConsumer<String, String> decisionCounter) {
         this(settings, lookup, decisionCounter, DECISION_TIMEOUT);
     }
 
-    AdmissionHandler(InjectionSettings settings, ClusterLookup lookup, BiConsumer<String, String> decisionCounter, Duration decisionTimeout) {
+    AdmissionHandler(
+            InjectionSettings settings,
+            ClusterLookup lookup,
+            BiConsumer<String, String> decisionCounter,
+            Duration decisionTimeout) {
         this.settings = settings;
         this.lookup = lookup;
         this.injector = new PodInjector(settings, lookup);
@@ -86,7 +91,8 @@ public final class AdmissionHandler {
                     .with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(body);
         } catch (IOException e) {
-            return WebhookResponse.error(400, "the body is not a JSON document, or has more than " + MAX_JSON_TOKENS + " tokens");
+            return WebhookResponse.error(
+                    400, "the body is not a JSON document, or has more than " + MAX_JSON_TOKENS + " tokens");
         }
         if (!API_VERSION.equals(review.path("apiVersion").asText())
                 || !"AdmissionReview".equals(review.path("kind").asText())) {
@@ -103,7 +109,8 @@ public final class AdmissionHandler {
         }
         InjectionDecision injectionDecision = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
         decisionCounter.accept(injectionDecision.decisionName(), injectionDecision.reasonName());
-        return WebhookResponse.ok(respondWithPodDecision(uid, injectionDecision, isReinvocation(request.path("object"))));
+        return WebhookResponse.ok(
+                respondWithPodDecision(uid, injectionDecision, isReinvocation(request.path("object"))));
     }
 
     private String respondWithLockBinding(String uid, JsonNode request, LockBinding binding) {
@@ -164,7 +171,8 @@ public final class AdmissionHandler {
                 .addKeyValue("decision", injectionDecision.decisionName())
                 .addKeyValue("reason", injectionDecision.reasonName())
                 .log("pod admission decided");
-        if (injectionDecision instanceof Inject inject && !request.path("dryRun").asBoolean()) {
+        if (injectionDecision instanceof Inject inject
+                && !request.path("dryRun").asBoolean()) {
             // Log the warnings too, because most pods are created by controllers, which discard them. A dry run creates
             // no pod.
             inject.warnings()
@@ -205,8 +213,12 @@ public final class AdmissionHandler {
                 "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
     }
 
-    private static String respondWithPodDecision(String uid, InjectionDecision injectionDecision, boolean isReinvocation) {
-        var response = baseResponse(uid, !(injectionDecision instanceof Deny), injectionDecision.decisionName() + ' ' + injectionDecision.reasonName());
+    private static String respondWithPodDecision(
+            String uid, InjectionDecision injectionDecision, boolean isReinvocation) {
+        var response = baseResponse(
+                uid,
+                !(injectionDecision instanceof Deny),
+                injectionDecision.decisionName() + ' ' + injectionDecision.reasonName());
         if (isReinvocation) {
             // The API server keeps the audit annotation of the first invocation, and logs a warning if it is
             // overwritten.
@@ -228,7 +240,8 @@ public final class AdmissionHandler {
     private static Object denialStatus(Deny deny) {
         boolean isInternalError = deny.reason() == Deny.Reason.FAILURE;
         String reason = isInternalError ? "InternalError" : "Forbidden";
-        return object("status", "Failure", "message", deny.message(), "reason", reason, "code", isInternalError ? 500 : 403);
+        return object(
+                "status", "Failure", "message", deny.message(), "reason", reason, "code", isInternalError ? 500 : 403);
     }
 
     /** Builds the fields that every AdmissionResponse has. */

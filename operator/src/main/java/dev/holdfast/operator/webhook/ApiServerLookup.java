@@ -89,7 +89,8 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
 
     @Override
     public Optional<Map<String, String>> proxyVariables(ProxyVariableSource kind, String namespace, String name) {
-        return callOrDefaultIfForbidden("get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
+        return callOrDefaultIfForbidden(
+                "get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
     }
 
     /**

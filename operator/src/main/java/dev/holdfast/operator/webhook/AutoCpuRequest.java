@@ -70,9 +70,11 @@ final class AutoCpuRequest {
      */
     static Container markAsAutomatic(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())
-                .filter(_ -> !hasRequestAnnotation(pod) && !new PodLevelResources(pod.getSpec(), CPU).hasExplicitRequest())
-                .map(request ->
-                        new ContainerBuilder(sidecar).addToEnv(markerVariable(request)).build())
+                .filter(_ ->
+                        !hasRequestAnnotation(pod) && !new PodLevelResources(pod.getSpec(), CPU).hasExplicitRequest())
+                .map(request -> new ContainerBuilder(sidecar)
+                        .addToEnv(markerVariable(request))
+                        .build())
                 .orElse(sidecar);
     }
 
@@ -82,9 +84,10 @@ final class AutoCpuRequest {
      * the sidecar's limit satisfies every LimitRange that the lower one did.
      */
     static List<PatchOperation> raiseExistingRequest(Pod pod, Container sidecar, int lockMillicores) {
-        Optional<Long> present = Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.amountIn(it.getRequests()));
-        int markerIndex =
-                present.map(request -> sidecar.getEnv().indexOf(markerVariable(request))).orElse(-1);
+        Optional<Long> present =
+                Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.amountIn(it.getRequests()));
+        int markerIndex = present.map(request -> sidecar.getEnv().indexOf(markerVariable(request)))
+                .orElse(-1);
         if (markerIndex < 0 || hasRequestAnnotation(pod)) {
             return List.of();
         }

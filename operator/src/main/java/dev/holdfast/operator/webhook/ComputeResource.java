@@ -38,8 +38,9 @@ enum ComputeResource {
      * The syntax of a Kubernetes quantity, with a limited number of digits. Fabric8's parser accepts exponents whose
      * values would exhaust the heap.
      */
-    private static final Pattern QUANTITY_PATTERN = Pattern.compile("\\+?(?<number>\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})"
-            + "(?:(?<binary>[KMGTPE])i|[eE](?<exponent>[-+]?\\d{1,2})|(?<decimal>[numkMGTPE]))?");
+    private static final Pattern QUANTITY_PATTERN =
+            Pattern.compile("\\+?(?<number>\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})"
+                    + "(?:(?<binary>[KMGTPE])i|[eE](?<exponent>[-+]?\\d{1,2})|(?<decimal>[numkMGTPE]))?");
 
     final String resourceName;
     final String requestAnnotation;

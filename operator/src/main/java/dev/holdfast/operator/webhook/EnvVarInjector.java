@@ -33,7 +33,8 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
 
     private void addVariables(String list, List<Container> containers, List<PatchOperation> patch) {
         for (int i = 0; i < containers.size(); i++) {
-            if (!PodContract.SIDECAR.equals(containers.get(i).getName()) && !WaitContainer.isWaitContainer(containers.get(i))) {
+            if (!PodContract.SIDECAR.equals(containers.get(i).getName())
+                    && !WaitContainer.isWaitContainer(containers.get(i))) {
                 addVariables("/spec/" + list + '/' + i + "/env", containers.get(i), patch);
             }
         }
@@ -66,7 +67,8 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
      * Adds a patch operation that inserts a variable. An empty {@code env} list is absent from the pod's JSON, so it is
      * created instead.
      */
-    private static void insert(String path, int index, EnvVar variable, List<EnvVar> present, List<PatchOperation> patch) {
+    private static void insert(
+            String path, int index, EnvVar variable, List<EnvVar> present, List<PatchOperation> patch) {
         patch.add(
                 present.isEmpty()
                         ? new PatchOperation(path, List.of(variable))

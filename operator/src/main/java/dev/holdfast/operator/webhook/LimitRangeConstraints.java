@@ -26,7 +26,8 @@ record LimitRangeConstraints(
     private static final long RATIO_SCALE = 1000;
 
     static LimitRangeConstraints of(ComputeResource resource, List<LimitRange> ranges) {
-        List<LimitRangeItem> items = ranges.stream().flatMap(LimitRangeConstraints::containerItems).toList();
+        List<LimitRangeItem> items =
+                ranges.stream().flatMap(LimitRangeConstraints::containerItems).toList();
         String names = ranges.stream()
                 .filter(range -> containerItems(range).findAny().isPresent())
                 .map(range -> '"' + range.getMetadata().getName() + '"')
@@ -37,7 +38,8 @@ record LimitRangeConstraints(
                 minAmount(items, item -> resource.amountIn(item.getMax())).orElse(ComputeResource.UNLIMITED),
                 minAmount(items, item -> resource.ratioIn(item.getMaxLimitRequestRatio()))
                         .map(ratio -> Math.max(RATIO_SCALE, ratio)),
-                minAmount(items, item -> resource.amountIn(item.getDefault()).or(() -> resource.amountIn(item.getMax()))),
+                minAmount(
+                        items, item -> resource.amountIn(item.getDefault()).or(() -> resource.amountIn(item.getMax()))),
                 "the namespace's LimitRange " + names);
     }
 
@@ -51,7 +53,8 @@ record LimitRangeConstraints(
         return items.stream().map(amount).flatMap(Optional::stream).mapToLong(Long::longValue);
     }
 
-    private static Optional<Long> minAmount(List<LimitRangeItem> items, Function<LimitRangeItem, Optional<Long>> amount) {
+    private static Optional<Long> minAmount(
+            List<LimitRangeItem> items, Function<LimitRangeItem, Optional<Long>> amount) {
         return amounts(items, amount).boxed().min(Long::compare);
     }
 
@@ -68,7 +71,8 @@ record LimitRangeConstraints(
      * is more than 4.03 times 100m.
      */
     boolean allowsRatio(long request, long limit) {
-        return maxRatioThousandths.isEmpty() || (double) limit / (double) request * RATIO_SCALE <= (double) maxRatioThousandths.get();
+        return maxRatioThousandths.isEmpty()
+                || (double) limit / (double) request * RATIO_SCALE <= (double) maxRatioThousandths.get();
     }
 
     /** Returns the smallest request that the ratio allows with this limit, rounded up. */
@@ -76,7 +80,8 @@ record LimitRangeConstraints(
         if (maxRatioThousandths.isEmpty()) {
             return 0;
         }
-        long request = Math.ceilDiv(Math.ceilDiv(limit * RATIO_SCALE, maxRatioThousandths.get()), resource.granularity) * resource.granularity;
+        long request = Math.ceilDiv(Math.ceilDiv(limit * RATIO_SCALE, maxRatioThousandths.get()), resource.granularity)
+                * resource.granularity;
         return Math.min(limit, allowsRatio(request, limit) ? request : request + resource.granularity);
     }
 
@@ -85,7 +90,8 @@ record LimitRangeConstraints(
         if (maxRatioThousandths.isEmpty()) {
             return ComputeResource.UNLIMITED;
         }
-        long limit = Math.min(ComputeResource.UNLIMITED, (long) ((double) request * (double) maxRatioThousandths.get() / RATIO_SCALE));
+        long limit = Math.min(ComputeResource.UNLIMITED, (long)
+                ((double) request * (double) maxRatioThousandths.get() / RATIO_SCALE));
         return Math.max(request, allowsRatio(request, limit) ? limit : limit - 1);
     }
 }

@@ -9,8 +9,8 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
-import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import dev.holdfast.operator.webhook.InjectionDecision.Inject;
+import dev.holdfast.operator.webhook.InjectionDecision.PatchOperation;
 import dev.holdfast.operator.webhook.InjectionDecision.Skip;
 import dev.holdfast.operator.webhook.SidecarVolumes.CredentialFiles;
 import io.fabric8.kubernetes.api.model.Container;
@@ -152,8 +152,8 @@ final class PodInjector {
             }
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
                 sidecar = WaitContainer.withMayStartVariable(sidecar);
-                wait = Optional.of(
-                        WaitContainer.of(sidecar, ports, SidecarResources.forWaitContainer(pod.getSpec(), resources, ranges)));
+                wait = Optional.of(WaitContainer.of(
+                        sidecar, ports, SidecarResources.forWaitContainer(pod.getSpec(), resources, ranges)));
             }
             patch.addAll(SidecarResources.podLevelRequestPatch(pod.getSpec(), sidecar, wait));
             warnings.addAll(SidecarResources.warnings(pod, configured, resources, ranges));

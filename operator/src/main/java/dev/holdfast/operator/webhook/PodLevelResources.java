@@ -24,7 +24,8 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
     long headroom() {
         Optional<Long> ceiling =
                 isRequestDefaulted() ? resource.limitIn(pod.getResources()) : resource.requestIn(pod.getResources());
-        return ceiling.map(amount -> Math.max(0, amount - effectiveContainerRequest())).orElse(ComputeResource.UNLIMITED);
+        return ceiling.map(amount -> Math.max(0, amount - effectiveContainerRequest()))
+                .orElse(ComputeResource.UNLIMITED);
     }
 
     /**
@@ -37,7 +38,8 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
         long present = effectiveContainerRequest();
         long more = Math.min(headroom(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
         return isRequestDefaulted() && more > 0
-                ? Optional.of(new PatchOperation("/spec/resources/requests/" + resource.resourceName, resource.format(present + more)))
+                ? Optional.of(new PatchOperation(
+                        "/spec/resources/requests/" + resource.resourceName, resource.format(present + more)))
                 : Optional.empty();
     }
 

@@ -161,7 +161,8 @@ final class PodRejections {
                             + OPT_OUT_HINT);
         }
         if (pod.getOs() != null && "windows".equals(pod.getOs().getName())) {
-            throw new PodRejectedException(Reason.NOT_LINUX, "the sidecar runs on Linux only; run the pod there" + OPT_OUT_HINT);
+            throw new PodRejectedException(
+                    Reason.NOT_LINUX, "the sidecar runs on Linux only; run the pod there" + OPT_OUT_HINT);
         }
         checkContainers(pod);
         checkVolumes(pod, locks);
@@ -170,7 +171,8 @@ final class PodRejections {
     private static void checkContainers(PodSpec pod) throws PodRejectedException {
         boolean clash = pod.getContainers().stream().anyMatch(PodRejections::hasSidecarName)
                 || pod.getInitContainers().stream()
-                        .anyMatch(container -> hasSidecarName(container) && !SidecarContainer.isInjectedSidecar(container));
+                        .anyMatch(container ->
+                                hasSidecarName(container) && !SidecarContainer.isInjectedSidecar(container));
         if (clash) {
             throw new PodRejectedException(
                     Reason.NAME_CLASH,
@@ -181,8 +183,8 @@ final class PodRejections {
 
     private static void checkVolumes(PodSpec pod, Set<String> locks) throws PodRejectedException {
         List<Volume> taken = pod.getVolumes().stream()
-                .filter(volume ->
-                        PodContract.SIDECAR.equals(volume.getName()) || SidecarVolumes.LOCKS_VOLUME_NAME.equals(volume.getName()))
+                .filter(volume -> PodContract.SIDECAR.equals(volume.getName())
+                        || SidecarVolumes.LOCKS_VOLUME_NAME.equals(volume.getName()))
                 .toList();
         if (taken.isEmpty()) {
             return;
@@ -225,10 +227,12 @@ final class PodRejections {
 
     // Checks of the objects that the pod needs in its namespace.
 
-    static PodRejectedException limitRangeMaxTooLow(LimitRangeConstraints limitRangeConstraints, ComputeResource resource) {
+    static PodRejectedException limitRangeMaxTooLow(
+            LimitRangeConstraints limitRangeConstraints, ComputeResource resource) {
         return new PodRejectedException(
                 Reason.BAD_RESOURCES,
-                limitRangeConstraints.description() + " allows a container at most " + resource.format(limitRangeConstraints.max()) + " of " + resource.resourceName
+                limitRangeConstraints.description() + " allows a container at most "
+                        + resource.format(limitRangeConstraints.max()) + " of " + resource.resourceName
                         + ", but Holdfast's sidecar needs " + resource.format(resource.minLimit)
                         + "; raise its max to " + resource.format(resource.fallbackLimit));
     }
@@ -299,7 +303,8 @@ final class PodRejections {
      * sidecar keeps the Redis nodes that it started with. A Secret that is owned by an earlier lock of this namespace
      * is accepted, because users reapply a lock together with its pods.
      */
-    static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration) throws PodRejectedException {
+    static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration)
+            throws PodRejectedException {
         if (configuration.filter(secret -> isRestored(secret, namespace, lock)).isPresent()) {
             throw new PodRejectedException(
                     Reason.RESTORED_LOCK,
@@ -311,10 +316,10 @@ final class PodRejections {
     }
 
     private static boolean isRestored(Secret secret, String namespace, String lock) {
-        boolean isCopy =
-                Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lock))).get("namespace")
-                                instanceof String original
-                        && !original.equals(namespace);
+        boolean isCopy = Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lock)))
+                                .get("namespace")
+                        instanceof String original
+                && !original.equals(namespace);
         return secret.getMetadata()
                         .getLabels()
                         .entrySet()

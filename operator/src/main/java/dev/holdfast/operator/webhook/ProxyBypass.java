@@ -145,7 +145,9 @@ final class ProxyBypass {
     private Optional<Map<String, String>> read(EnvFromSource source) {
         String prefix = Objects.requireNonNullElse(source.getPrefix(), "");
         if (!prefix.isEmpty()) {
-            boolean matters = Stream.concat(ProxyVariableSource.PROXY_VARIABLES.stream(), ProxyVariableSource.NO_PROXY_VARIABLES.stream())
+            boolean matters = Stream.concat(
+                            ProxyVariableSource.PROXY_VARIABLES.stream(),
+                            ProxyVariableSource.NO_PROXY_VARIABLES.stream())
                     .anyMatch(name -> name.startsWith(prefix));
             return matters ? Optional.empty() : Optional.of(Map.of());
         }
@@ -170,7 +172,8 @@ final class ProxyBypass {
         if (variablesBySource.size() >= MAX_SOURCES_PER_POD && !variablesBySource.containsKey(sourceKey)) {
             return Optional.empty();
         }
-        return variablesBySource.computeIfAbsent(sourceKey, _ -> lookup.proxyVariables(kind, namespace, sourceKey.name()))
+        return variablesBySource
+                .computeIfAbsent(sourceKey, _ -> lookup.proxyVariables(kind, namespace, sourceKey.name()))
                 .or(() -> isOptional ? Optional.of(Map.of()) : Optional.empty());
     }
 }

@@ -59,7 +59,8 @@ sealed interface ReviewMemoryEstimate {
             }
         }
         return entries > MAX_POD_LIST_ENTRIES
-                ? new Rejected("a pod has at most " + MAX_POD_LIST_ENTRIES + " containers, volumes and similar entries together")
+                ? new Rejected("a pod has at most " + MAX_POD_LIST_ENTRIES
+                        + " containers, volumes and similar entries together")
                 : new Accepted(Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_LIST_ENTRY * entries));
     }
 

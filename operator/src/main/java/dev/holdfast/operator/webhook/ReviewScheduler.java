@@ -42,7 +42,9 @@ final class ReviewScheduler {
     void submit(Exchange exchange) {
         assert Context.isOnEventLoopThread();
         switch (ReviewMemoryEstimate.of(exchange.peekBody())) {
-            case ReviewMemoryEstimate.Accepted(long memoryBytes) -> (memoryBytes > LARGE_REVIEW_BYTES ? largeReviews : smallReviews).submit(new PendingReview(exchange, memoryBytes));
+            case ReviewMemoryEstimate.Accepted(long memoryBytes) ->
+                (memoryBytes > LARGE_REVIEW_BYTES ? largeReviews : smallReviews)
+                        .submit(new PendingReview(exchange, memoryBytes));
             case ReviewMemoryEstimate.Rejected(String reason) -> exchange.reject(400, reason);
         }
     }
@@ -72,14 +74,17 @@ final class ReviewScheduler {
         }
 
         void submit(PendingReview review) {
-            pendingByClient.computeIfAbsent(review.exchange().peer(), _ -> new ArrayDeque<>())
+            pendingByClient
+                    .computeIfAbsent(review.exchange().peer(), _ -> new ArrayDeque<>())
                     .add(review);
             startPendingReviews();
         }
 
         private void startPendingReviews() {
-            pendingByClient.values()
-                    .forEach(clientQueue -> clientQueue.removeIf(it -> it.exchange().isFinished()));
+            pendingByClient
+                    .values()
+                    .forEach(clientQueue ->
+                            clientQueue.removeIf(it -> it.exchange().isFinished()));
             pendingByClient.values().removeIf(Queue::isEmpty);
             while (availablePermits > 0 && !pendingByClient.isEmpty()) {
                 Map.Entry<InetAddress, Queue<PendingReview>> next = pendingByClient.firstEntry();

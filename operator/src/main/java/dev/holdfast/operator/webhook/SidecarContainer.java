@@ -90,7 +90,8 @@ final class SidecarContainer {
      */
     static Container withElectionJvmProfile(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)
-                .withWorkingDir("/app/profiles/" + (elections < MANY_ELECTIONS_THRESHOLD ? "elections" : "many-elections"))
+                .withWorkingDir(
+                        "/app/profiles/" + (elections < MANY_ELECTIONS_THRESHOLD ? "elections" : "many-elections"))
                 .build();
     }
 

@@ -60,7 +60,9 @@ record SidecarPorts(int api, int health) {
                     health.orElseThrow(), "as is " + PodContract.PORT_ANNOTATION + "; the sidecar needs two ports");
         }
         IntPredicate isFree = port -> !declared.containsKey(port) && port != requestedHealth.orElse(0);
-        int chosen = requestedApi.isPresent() ? requestedApi.get() : firstFreePort(DEFAULT_API_PORT, FIRST_FALLBACK_PORT, isFree);
+        int chosen = requestedApi.isPresent()
+                ? requestedApi.get()
+                : firstFreePort(DEFAULT_API_PORT, FIRST_FALLBACK_PORT, isFree);
         return new SidecarPorts(
                 chosen,
                 requestedHealth.isPresent()
@@ -79,7 +81,8 @@ record SidecarPorts(int api, int health) {
                 .orElseThrow();
     }
 
-    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declared) throws PodRejectedException {
+    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declared)
+            throws PodRejectedException {
         if (setting.isEmpty()) {
             return Optional.empty();
         }
@@ -94,7 +97,9 @@ record SidecarPorts(int api, int health) {
     }
 
     private static int parsePort(SidecarAnnotation sidecarAnnotation) throws PodRejectedException {
-        int port = PORT_PATTERN.matcher(sidecarAnnotation.value()).matches() ? Integer.parseInt(sidecarAnnotation.value()) : 0;
+        int port = PORT_PATTERN.matcher(sidecarAnnotation.value()).matches()
+                ? Integer.parseInt(sidecarAnnotation.value())
+                : 0;
         if (port < MIN_PORT || port > MAX_PORT) {
             throw PodRejections.badPort(
                     sidecarAnnotation,
@@ -104,7 +109,8 @@ record SidecarPorts(int api, int health) {
         return port;
     }
 
-    private static void requireMatchesExistingPort(Optional<SidecarAnnotation> setting, int port) throws PodRejectedException {
+    private static void requireMatchesExistingPort(Optional<SidecarAnnotation> setting, int port)
+            throws PodRejectedException {
         if (setting.isPresent() && parsePort(setting.get()) != port) {
             throw PodRejections.badPort(
                     setting.get(),

@@ -29,13 +29,16 @@ final class SidecarResources {
 
     private record AnnotatedAmount(SidecarAnnotation setting, long amount) {}
 
-    private SidecarResources(Pod pod, LimitRangeConstraints limitRangeConstraints, ResourceRequirements chartResources) throws PodRejectedException {
+    private SidecarResources(Pod pod, LimitRangeConstraints limitRangeConstraints, ResourceRequirements chartResources)
+            throws PodRejectedException {
         this.pod = pod.getSpec();
         this.resource = limitRangeConstraints.resource();
         this.limitRangeConstraints = limitRangeConstraints;
         this.chartResources = chartResources;
-        this.annotatedRequest = parseAnnotation(SidecarAnnotation.of(pod, resource.requestAnnotation), limitRangeConstraints);
-        this.annotatedLimit = parseAnnotation(SidecarAnnotation.of(pod, resource.limitAnnotation), limitRangeConstraints);
+        this.annotatedRequest =
+                parseAnnotation(SidecarAnnotation.of(pod, resource.requestAnnotation), limitRangeConstraints);
+        this.annotatedLimit =
+                parseAnnotation(SidecarAnnotation.of(pod, resource.limitAnnotation), limitRangeConstraints);
     }
 
     /**
@@ -43,10 +46,12 @@ final class SidecarResources {
      *
      * @param chartResources the chart's sidecar resources
      */
-    static ResourceRequirements of(Pod pod, ResourceRequirements chartResources, List<LimitRange> ranges) throws PodRejectedException {
+    static ResourceRequirements of(Pod pod, ResourceRequirements chartResources, List<LimitRange> ranges)
+            throws PodRejectedException {
         ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(chartResources);
         for (ComputeResource resource : ComputeResource.values()) {
-            new SidecarResources(pod, LimitRangeConstraints.of(resource, ranges), chartResources).chooseRequestAndLimit(chosen);
+            new SidecarResources(pod, LimitRangeConstraints.of(resource, ranges), chartResources)
+                    .chooseRequestAndLimit(chosen);
         }
         return chosen.build();
     }
@@ -81,15 +86,19 @@ final class SidecarResources {
             boolean mayBeGuaranteed = limit.equals(Optional.of(request)) && ofApplication > 0;
             if (ofApplication < request && !mayBeGuaranteed) {
                 LimitRangeConstraints limitRangeConstraints = LimitRangeConstraints.of(resource, ranges);
-                long minRequest =
-                        Math.max(limitRangeConstraints.min(), limit.map(limitRangeConstraints::minRequestFor).orElse(0L));
-                chosen.addToRequests(resource.resourceName, new Quantity(resource.format(Math.max(minRequest, ofApplication))));
+                long minRequest = Math.max(
+                        limitRangeConstraints.min(),
+                        limit.map(limitRangeConstraints::minRequestFor).orElse(0L));
+                chosen.addToRequests(
+                        resource.resourceName, new Quantity(resource.format(Math.max(minRequest, ofApplication))));
             }
         }
         return chosen.build();
     }
 
-    private static Optional<AnnotatedAmount> parseAnnotation(Optional<SidecarAnnotation> annotation, LimitRangeConstraints limitRangeConstraints) throws PodRejectedException {
+    private static Optional<AnnotatedAmount> parseAnnotation(
+            Optional<SidecarAnnotation> annotation, LimitRangeConstraints limitRangeConstraints)
+            throws PodRejectedException {
         if (annotation.isEmpty()) {
             return Optional.empty();
         }
@@ -97,19 +106,23 @@ final class SidecarResources {
         ComputeResource resource = limitRangeConstraints.resource();
         String example = "; write for example " + resource.format(resource.fallbackLimit);
         long amount = resource.parse(sidecarAnnotation.value())
-                .orElseThrow(() -> PodRejections.badResources(sidecarAnnotation, "which is no quantity of " + resource.resourceName + example));
+                .orElseThrow(() -> PodRejections.badResources(
+                        sidecarAnnotation, "which is no quantity of " + resource.resourceName + example));
         if (amount > resource.maxPlausibleAmount || (amount > 0 && amount < resource.granularity)) {
             throw PodRejections.badResources(sidecarAnnotation, "so its unit is wrong or missing" + example);
         }
         if (sidecarAnnotation.key().equals(resource.limitAnnotation) && amount < resource.minLimit) {
             throw PodRejections.badResources(
-                    sidecarAnnotation, "but the sidecar needs at least " + resource.format(resource.minLimit) + example);
+                    sidecarAnnotation,
+                    "but the sidecar needs at least " + resource.format(resource.minLimit) + example);
         }
         if (amount != limitRangeConstraints.clamp(amount)) {
             throw PodRejections.badResources(
                     sidecarAnnotation,
-                    "but " + limitRangeConstraints.description() + (amount < limitRangeConstraints.min() ? " demands at least " : " allows at most ")
-                            + resource.format(limitRangeConstraints.clamp(amount)) + "; write that, or remove the annotation");
+                    "but " + limitRangeConstraints.description()
+                            + (amount < limitRangeConstraints.min() ? " demands at least " : " allows at most ")
+                            + resource.format(limitRangeConstraints.clamp(amount))
+                            + "; write that, or remove the annotation");
         }
         return Optional.of(new AnnotatedAmount(sidecarAnnotation, amount));
     }
@@ -125,7 +138,8 @@ final class SidecarResources {
             return;
         }
         long request = limitRangeConstraints.clamp(wanted.get());
-        Optional<Long> limit = annotatedLimit.isPresent() ? annotatedLimit.map(AnnotatedAmount::amount) : limitFor(request);
+        Optional<Long> limit =
+                annotatedLimit.isPresent() ? annotatedLimit.map(AnnotatedAmount::amount) : limitFor(request);
         if (limit.isPresent()) {
             if (annotatedRequest.isPresent()) {
                 requireRequestFitsLimit(annotatedRequest.get(), limit.get());
@@ -164,7 +178,8 @@ final class SidecarResources {
      * because a generous limit would force every sidecar to request far more than it uses.
      */
     private Optional<Long> limitRequiredByLimitRange(long request) {
-        if (limitRangeConstraints.defaultLimit().isEmpty() && limitRangeConstraints.maxRatioThousandths().isEmpty()) {
+        if (limitRangeConstraints.defaultLimit().isEmpty()
+                && limitRangeConstraints.maxRatioThousandths().isEmpty()) {
             return Optional.empty();
         }
         long limit = Math.min(
@@ -184,7 +199,8 @@ final class SidecarResources {
             throw PodRejections.badResources(
                     request.setting,
                     "but maxLimitRequestRatio of " + limitRangeConstraints.description() + " demands at least "
-                            + resource.format(limitRangeConstraints.minRequestFor(limit)) + " for a limit of " + resource.format(limit)
+                            + resource.format(limitRangeConstraints.minRequestFor(limit)) + " for a limit of "
+                            + resource.format(limit)
                             + "; write that, or remove the annotation");
         }
     }
@@ -206,7 +222,8 @@ final class SidecarResources {
                     resource.limitIn(chosen).orElse(ComputeResource.UNLIMITED));
             // A LimitRange may require more, in which case the API server rejects the pod.
             long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
-            if (room < wanted && SidecarAnnotation.of(pod, resource.requestAnnotation).isEmpty()) {
+            if (room < wanted
+                    && SidecarAnnotation.of(pod, resource.requestAnnotation).isEmpty()) {
                 warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
                         + resource.format(wanted) + " of " + resource.resourceName
                         + " that it needs; raise it, or lower the containers' requests");
@@ -243,7 +260,9 @@ final class SidecarResources {
     private static boolean mayBeGuaranteed(ResourceRequirements sidecar, List<LimitRange> ranges) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(sidecar).isEmpty()
-                        ? LimitRangeConstraints.of(resource, ranges).defaultLimit().isPresent()
+                        ? LimitRangeConstraints.of(resource, ranges)
+                                .defaultLimit()
+                                .isPresent()
                         : requestEqualsLimit(resource, sidecar));
     }
 

@@ -56,7 +56,9 @@ final class SidecarVolumes {
         }
         return List.of(
                 volume(PodContract.SIDECAR, sources),
-                volume(LOCKS_VOLUME_NAME, locks.stream().map(SidecarVolumes::lockFileProjection).toList()));
+                volume(
+                        LOCKS_VOLUME_NAME,
+                        locks.stream().map(SidecarVolumes::lockFileProjection).toList()));
     }
 
     /**

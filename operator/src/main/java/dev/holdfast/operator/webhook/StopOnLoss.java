@@ -94,7 +94,9 @@ final class StopOnLoss {
         Optional<String> problem = switch (onLostValue) {
             case CONTINUE -> Optional.empty();
             case STOP ->
-                new StopOnLoss(pod.getSpec(), ports).findIncompatibility(start, locks).map(why -> "Stop, but " + why);
+                new StopOnLoss(pod.getSpec(), ports)
+                        .findIncompatibility(start, locks)
+                        .map(why -> "Stop, but " + why);
             default -> Optional.of('"' + onLostValue + "\"; write Stop or Continue, or leave it out");
         };
         if (problem.isPresent()) {
@@ -122,7 +124,8 @@ final class StopOnLoss {
                 // Skip init containers that other webhooks have put before the sidecar, because they do not run under
                 // the lock.
                 .skip(sidecarIndex().orElse(0))
-                .filter(container -> !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isWaitContainer(container))
+                .filter(container ->
+                        !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isWaitContainer(container))
                 .findFirst()
                 .map(container -> "no probe can end the init container \"" + container.getName()
                         + "\"; do its work in a regular container")
@@ -168,11 +171,12 @@ final class StopOnLoss {
             return Optional.empty();
         }
         String otherwise = gracePeriodSeconds() > MIN_GRACE_SECONDS
-                ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with " + MIN_GRACE_SECONDS
-                        + ", " + 2 * maxStopSeconds(MIN_GRACE_SECONDS) + "s is enough)"
+                ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with "
+                        + MIN_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_GRACE_SECONDS) + "s is enough)"
                 : "";
-        return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \"" + lock.name()
-                + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's' + otherwise);
+        return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \""
+                + lock.name() + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's'
+                + otherwise);
     }
 
     private static boolean isShorter(@Nullable Duration time, Duration needed) {
@@ -191,7 +195,8 @@ final class StopOnLoss {
     private long maxStopSeconds(long gracePeriodSeconds) {
         return MAX_DETECTION_SECONDS
                 + pod.getContainers().stream()
-                        .mapToLong(container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_GRACE_SECONDS : 0))
+                        .mapToLong(
+                                container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_GRACE_SECONDS : 0))
                         .sum();
     }
 

@@ -38,7 +38,8 @@ class SidecarPasswordTest {
         assertThat(first.user().passwordHashes()).isEqualTo(accepted(first.password()));
 
         SidecarPassword later = stored(first);
-        assertThat(later.advanceRotation("", NOW.plus(PROPAGATION), PROPAGATION)).isEqualTo(later);
+        assertThat(later.advanceRotation("", NOW.plus(PROPAGATION), PROPAGATION))
+                .isEqualTo(later);
         assertThat(first.toString()).doesNotContain(first.password());
     }
 
@@ -59,7 +60,9 @@ class SidecarPasswordTest {
         assertThat(done.password()).isEqualTo(newer.password());
         assertThat(done.user().passwordHashes()).isEqualTo(accepted(newer.password()));
         // A removed request changes nothing.
-        assertThat(stored(done).advanceRotation("", NOW.plus(PROPAGATION), PROPAGATION).password())
+        assertThat(stored(done)
+                        .advanceRotation("", NOW.plus(PROPAGATION), PROPAGATION)
+                        .password())
                 .isEqualTo(newer.password());
     }
 
@@ -70,7 +73,8 @@ class SidecarPasswordTest {
         SidecarPassword unchanged =
                 SidecarPassword.read(newer.user(), stored(first).secret());
 
-        SidecarPassword again = unchanged.advanceRotation("monday", NOW, PROPAGATION).advanceRotation("tuesday", NOW, PROPAGATION);
+        SidecarPassword again =
+                unchanged.advanceRotation("monday", NOW, PROPAGATION).advanceRotation("tuesday", NOW, PROPAGATION);
 
         assertThat(again.user().passwordHashes()).hasSize(3).contains(NodeUser.hash(first.password()));
         assertThat(again.user().passwordHashes()).endsWith(NodeUser.hash(again.password()));
@@ -109,14 +113,15 @@ class SidecarPasswordTest {
         assertThat(kept.password()).isEqualTo("fixture-password-1");
         assertThat(kept.user().passwordHashes()).isEqualTo(accepted("fixture-password-1"));
         assertThat(stored(kept).advanceRotation("monday", NOW, PROPAGATION)).isEqualTo(stored(kept));
-        assertThat(stored(kept).advanceRotation("tuesday", NOW, PROPAGATION).differsFromSecret()).isTrue();
+        assertThat(stored(kept).advanceRotation("tuesday", NOW, PROPAGATION).differsFromSecret())
+                .isTrue();
     }
 
     /** A pod may still have any of the three passwords. */
     @Test
     void aFourthPasswordWaitsUntilAllPodsHaveTheThird() {
-        SidecarPassword third =
-                stored(stored(first).advanceRotation("monday", NOW, PROPAGATION)).advanceRotation("tuesday", NOW, PROPAGATION);
+        SidecarPassword third = stored(stored(first).advanceRotation("monday", NOW, PROPAGATION))
+                .advanceRotation("tuesday", NOW, PROPAGATION);
         assertThat(third.user().passwordHashes()).hasSize(3);
 
         assertThat(stored(third).advanceRotation("wednesday", NOW, PROPAGATION)).isEqualTo(stored(third));
@@ -124,7 +129,10 @@ class SidecarPasswordTest {
         Instant later = NOW.plus(PROPAGATION);
         SidecarPassword done = stored(third).advanceRotation("wednesday", later, PROPAGATION);
         assertThat(done.user().passwordHashes()).isEqualTo(accepted(third.password()));
-        assertThat(stored(done).advanceRotation("wednesday", later, PROPAGATION).user().passwordHashes())
+        assertThat(stored(done)
+                        .advanceRotation("wednesday", later, PROPAGATION)
+                        .user()
+                        .passwordHashes())
                 .hasSize(2);
     }
 

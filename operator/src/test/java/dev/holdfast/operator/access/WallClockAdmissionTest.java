@@ -42,7 +42,8 @@ class WallClockAdmissionTest {
     }
 
     private WallClockAdmission replica(Duration later) {
-        return new WallClockAdmission(new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
+        return new WallClockAdmission(
+                new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
     }
 
     private static List<Outcome<Duration>> offsets(String millis) {

@@ -119,8 +119,7 @@ class CertificateRenewalTest {
 
     @Test
     void certificatesThatAreNotValidYetAreReplaced() {
-        assertThat(current(fresh, NAMES, NOW.minus(Duration.ofDays(1))).caKey())
-                .isNotEqualTo(fresh.caKey());
+        assertThat(current(fresh, NAMES, NOW.minus(Duration.ofDays(1))).caKey()).isNotEqualTo(fresh.caKey());
     }
 
     @ParameterizedTest
@@ -153,6 +152,8 @@ class CertificateRenewalTest {
         parameters.setRevocationEnabled(false);
         parameters.setDate(Date.from(now));
         CertPathValidator.getInstance("PKIX")
-                .validate(CertificateFactory.getInstance("X.509").generateCertPath(Pem.parseCertificates(leaf)), parameters);
+                .validate(
+                        CertificateFactory.getInstance("X.509").generateCertPath(Pem.parseCertificates(leaf)),
+                        parameters);
     }
 }

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.SelfManagedCertificate.WebhookNames;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
@@ -321,7 +321,8 @@ class SelfManagedCertificateTest {
     }
 
     private void assertThatGoodCertificatesAreStored() {
-        assertThat(CertificateRenewal.renewIfDue(Purpose.WEBHOOK, stored().toSecretData(), "", webhookNames.allDnsNames(), NOW))
+        assertThat(CertificateRenewal.renewIfDue(
+                        Purpose.WEBHOOK, stored().toSecretData(), "", webhookNames.allDnsNames(), NOW))
                 .isEqualTo(stored());
     }
 
@@ -331,7 +332,8 @@ class SelfManagedCertificateTest {
 
     private final class Replica {
         final List<ChainAndKey> pairs = Collections.synchronizedList(new ArrayList<>());
-        final SelfManagedCertificate certificates = new SelfManagedCertificate(operator, webhookNames, clock, pairs::add);
+        final SelfManagedCertificate certificates =
+                new SelfManagedCertificate(operator, webhookNames, clock, pairs::add);
 
         ChainAndKey served() {
             return pairs.getLast();

@@ -80,8 +80,7 @@ class UserProvidedCaTest {
         assertRefused(good.certificate(), leaf.key(), "copy both from the same CA");
         assertRefused(leaf.certificate(), leaf.key(), "may not sign others");
         assertRefused(edwards.certificate(), edwards.key(), "with an RSA or an EC key");
-        assertThatThrownBy(
-                        () -> UserProvidedCa.read(good.certificate(), good.key(), now.plus(Duration.ofDays(3651))))
+        assertThatThrownBy(() -> UserProvidedCa.read(good.certificate(), good.key(), now.plus(Duration.ofDays(3651))))
                 .hasMessageContaining("expired at");
     }
 

@@ -47,10 +47,14 @@ class DegradedPodsTest {
         DistributedLockStatus wanted = status("PodNotReporting", "a");
 
         assertThat(LockStatusWriter.matchesStoredStatus(wanted, wanted)).isTrue();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting"))).isTrue();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting", "b"))).isFalse();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("HolderIdle"))).isFalse();
-        assertThat(LockStatusWriter.matchesStoredStatus(status("PodNotReporting"), wanted)).isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting")))
+                .isTrue();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting", "b")))
+                .isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("HolderIdle")))
+                .isFalse();
+        assertThat(LockStatusWriter.matchesStoredStatus(status("PodNotReporting"), wanted))
+                .isFalse();
     }
 
     private static DistributedLockStatus status(String reason, String... pods) {

@@ -52,8 +52,10 @@ class LockStatusWriterTest {
         client.resource(old).delete();
         DistributedLock later = create(client);
 
-        assertThatThrownBy(() ->
-                        show(old, new NodeSetResolution.Waiting("NodeSetMissing", "none"), LockHolders.of("late", List.of())))
+        assertThatThrownBy(() -> show(
+                        old,
+                        new NodeSetResolution.Waiting("NodeSetMissing", "none"),
+                        LockHolders.of("late", List.of())))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -201,7 +203,12 @@ class LockStatusWriterTest {
     private void showDegraded(DistributedLock lock, String aboutNodes, LockHolders pods) {
         CrossClusterStatus across = oneCluster(lock, pods);
         var mode = new HolderStatus(
-                lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), DegradedCondition.detectPodsNotReporting(pods));
+                lock,
+                pods,
+                across,
+                PauseController.PauseStatus.NOT_PAUSED,
+                Optional.empty(),
+                DegradedCondition.detectPodsNotReporting(pods));
         status().write(lock, new NodeSetResolution.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
@@ -221,7 +228,12 @@ class LockStatusWriterTest {
                         pods,
                         across,
                         new HolderStatus(
-                                lock, pods, across, PauseController.PauseStatus.NOT_PAUSED, Optional.empty(), Optional.empty()));
+                                lock,
+                                pods,
+                                across,
+                                PauseController.PauseStatus.NOT_PAUSED,
+                                Optional.empty(),
+                                Optional.empty()));
     }
 
     private static CrossClusterStatus oneCluster(DistributedLock lock, LockHolders pods) {

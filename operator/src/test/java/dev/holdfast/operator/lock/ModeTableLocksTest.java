@@ -107,7 +107,8 @@ class ModeTableLocksTest {
         DistributedLock lock = Serialization.unmarshal(manifest(cell.column().spec()), DistributedLock.class);
 
         // With a configuration, the lock does not wait for the reports of the other clusters.
-        NodeSetResolution allowed = SharingRules.checkSharedSetUsable(lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
+        NodeSetResolution allowed = SharingRules.checkSharedSetUsable(
+                lock, shared, Optional.empty(), Optional.of(file(lock, shared.nodes())));
 
         if (cell.works()) {
             assertThat(allowed).isEqualTo(shared);
@@ -158,7 +159,8 @@ class ModeTableLocksTest {
                 Optional.empty(),
                 lock.getSpec().leaseDuration());
         return SecretStore.decodedValue(
-                new LockResources(lock).configurationSecret(nodes, lockLayout, false, SidecarCompatibility.ANY_VERSION), "modes.json");
+                new LockResources(lock).configurationSecret(nodes, lockLayout, false, SidecarCompatibility.ANY_VERSION),
+                "modes.json");
     }
 
     private static LockFile.Nodes nodes(Optional<Sharing> sharing) {

@@ -213,8 +213,8 @@ class NodeSetMigrationTest {
     }
 
     private NodeSetResolution check(Optional<String> configuration, NodeSetResolution found, Pod... pods) {
-        NodeSetResolution nodes =
-                migration.usableNodes(lock, configuration, found, SET_CREATED, LockHolders.of("payments", List.of(pods)));
+        NodeSetResolution nodes = migration.usableNodes(
+                lock, configuration, found, SET_CREATED, LockHolders.of("payments", List.of(pods)));
         show(nodes);
         return nodes;
     }

@@ -42,12 +42,14 @@ class ShardMigrationTest {
 
     @Test
     void aNewLockDoesNotWaitForItsOwnPods() {
-        assertThat(check(DELETED, starting("a", AFTER_LOCK_CREATION, "orders=8"))).isEqualTo("32 Ready");
+        assertThat(check(DELETED, starting("a", AFTER_LOCK_CREATION, "orders=8")))
+                .isEqualTo("32 Ready");
     }
 
     @Test
     void anotherNumberWaitsForAllPodsAndThenForTheLongerLease() {
-        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 ShardCountChanging");
+        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16")))
+                .isEqualTo("16 ShardCountChanging");
         String shorter = SIXTEEN.replace("20s", "10s");
         assertThat(check(shorter)).isEqualTo("16 ShardCountChanging");
 
@@ -82,7 +84,8 @@ class ShardMigrationTest {
     void aPodThatComesDuringTheWaitStartsItAgain() {
         check(SIXTEEN);
         pass(60);
-        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 ShardCountChanging");
+        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16")))
+                .isEqualTo("16 ShardCountChanging");
         assertThat(check(SIXTEEN)).isEqualTo("16 ShardCountChanging");
     }
 
@@ -91,7 +94,8 @@ class ShardMigrationTest {
         check(SIXTEEN);
         pass(60);
         lock = ShardedPods.lock("{mode: Shards, shards: 16}");
-        assertThat(check(SIXTEEN, running("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 Ready");
+        assertThat(check(SIXTEEN, running("a", AFTER_LOCK_CREATION, "orders=16")))
+                .isEqualTo("16 Ready");
 
         lock = ShardedPods.lock("{mode: Shards, shards: 32}");
         assertThat(check(SIXTEEN)).isEqualTo("16 ShardCountChanging");
@@ -135,7 +139,8 @@ class ShardMigrationTest {
     @Test
     void anotherModeWaitsForTheOldPodsAndTheLongestLeaseAlsoInAnotherReplica() {
         Pod fresh = starting("b", AFTER_LOCK_CREATION, "orders=32");
-        assertThat(check(DELETED, running("a", BEFORE_LOCK_CREATION, ""), fresh)).isEqualTo("0 ModeChanging");
+        assertThat(check(DELETED, running("a", BEFORE_LOCK_CREATION, ""), fresh))
+                .isEqualTo("0 ModeChanging");
         migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
         assertThat(check(DELETED, fresh)).isEqualTo("0 ModeChanging");
 

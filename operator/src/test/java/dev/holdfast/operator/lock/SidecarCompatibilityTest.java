@@ -22,7 +22,8 @@ class SidecarCompatibilityTest {
 
     @Test
     void limitIsRequiredOnceAllPodsHaveTheInjectedImage() {
-        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("sidecar:1", 0))).isEqualTo(SidecarCompatibility.ANY_VERSION);
+        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("sidecar:1", 0)))
+                .isEqualTo(SidecarCompatibility.ANY_VERSION);
         assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("mirror.example/sidecar:2", 0)))
                 .isEqualTo(REQUIRED);
         assertThat(REQUIRED.next("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);

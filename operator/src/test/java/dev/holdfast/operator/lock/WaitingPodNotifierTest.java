@@ -18,8 +18,8 @@ class WaitingPodNotifierTest {
 
     private final AtomicLong nanos = new AtomicLong();
     private final List<String> events = new ArrayList<>();
-    private final WaitingPodNotifier waiting =
-            new WaitingPodNotifier((pod, message) -> events.add(pod.getMetadata().getName() + ' ' + message), nanos::get);
+    private final WaitingPodNotifier waiting = new WaitingPodNotifier(
+            (pod, message) -> events.add(pod.getMetadata().getName() + ' ' + message), nanos::get);
     private final DistributedLock lock = lock("{}");
 
     @Test

@@ -186,8 +186,8 @@ class ResponseTrimmerTest {
         String json = """
                 {"data":{"password":"%1$s","http_proxy":"%1$s","NO_PROXY":"%1$s"},"binaryData":{"a":"%1$s"}}""".formatted(LONG);
 
-        JsonNode kept =
-                JSON.readTree(trimmer("GET", kind + "/a?" + ProxyVariableSource.QUERY_PARAMETER).read(json));
+        JsonNode kept = JSON.readTree(trimmer("GET", kind + "/a?" + ProxyVariableSource.QUERY_PARAMETER)
+                .read(json));
 
         assertThat(kept)
                 .isEqualTo(JSON.valueToTree(
@@ -201,7 +201,8 @@ class ResponseTrimmerTest {
 
         JsonNode read = listed("services", ours("services").replace("{\"f:spec\":{}}", deep));
 
-        assertThat(read.at("/0/metadata/annotations").has(TrimAnnotations.TOO_LARGE)).isTrue();
+        assertThat(read.at("/0/metadata/annotations").has(TrimAnnotations.TOO_LARGE))
+                .isTrue();
         assertThat(read.at("/0/spec/ports/0/port").asInt()).isEqualTo(80);
     }
 
@@ -264,11 +265,13 @@ class ResponseTrimmerTest {
         String nodes = "https://server/api/v1/nodes?";
         String event = "{\"type\":\"ADDED\",\"object\":{\"metadata\":{\"name\":\"n\"}";
 
-        assertThat(ResponseTrimmer.forRequest("GET", URI.create(nodes + "fieldSelector=spec.unschedulable%3Dtrue&watch=true"))
+        assertThat(ResponseTrimmer.forRequest(
+                                "GET", URI.create(nodes + "fieldSelector=spec.unschedulable%3Dtrue&watch=true"))
                         .orElseThrow()
                         .read(event + ",\"spec\":{\"taints\":[]}}}"))
                 .isEqualTo(event + "}}\n");
-        assertThat(ResponseTrimmer.forRequest("GET", URI.create(nodes + "limit=50"))).isEmpty();
+        assertThat(ResponseTrimmer.forRequest("GET", URI.create(nodes + "limit=50")))
+                .isEmpty();
     }
 
     /** Without a configuration, the lock could move to other nodes while its pods run. */

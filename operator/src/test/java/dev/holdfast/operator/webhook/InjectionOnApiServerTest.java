@@ -8,8 +8,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.RestrictedNamespace;
-import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.SelfManagedCertificate;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.LocalObjectReference;
@@ -267,11 +267,11 @@ class InjectionOnApiServerTest {
         FakeAutoscaler.recommend(given, "100m", null);
 
         Pod first = create(given);
-        JsonNode second =
-                AdmissionReviews.response(handler.handle(autoscaler.lastReview()).body());
+        JsonNode second = AdmissionReviews.response(
+                handler.handle(autoscaler.lastReview()).body());
         client.resource(copyOf(first)).create();
-        JsonNode ofCopy =
-                AdmissionReviews.response(handler.handle(autoscaler.lastReview()).body());
+        JsonNode ofCopy = AdmissionReviews.response(
+                handler.handle(autoscaler.lastReview()).body());
 
         assertThat(second.path("allowed").asBoolean()).isTrue();
         assertThat(second.has("auditAnnotations")).isFalse();

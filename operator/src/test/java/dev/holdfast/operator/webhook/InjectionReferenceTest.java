@@ -29,7 +29,8 @@ class InjectionReferenceTest {
 
         assertThat(ROW.matcher(Files.readString(REFERENCE)).results().map(row -> row.group(1) + ' ' + row.group(2)))
                 .containsExactlyInAnyOrderElementsOf(decisions
-                        .map(injectionDecision -> injectionDecision.decisionName() + ' ' + injectionDecision.reasonName())
+                        .map(injectionDecision ->
+                                injectionDecision.decisionName() + ' ' + injectionDecision.reasonName())
                         .toList());
     }
 }

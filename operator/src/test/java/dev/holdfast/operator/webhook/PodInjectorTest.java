@@ -200,9 +200,19 @@ class PodInjectorTest {
 
     @ParameterizedTest
     @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
-    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpuMode autoCpuMode, boolean isUpgraded, String request) {
+    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(
+            AutoCpuMode autoCpuMode, boolean isUpgraded, String request) {
         var settings = new InjectionSettings(
-                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpuMode, true, List.of());
+                "sidecar",
+                "Always",
+                "",
+                SidecarResourcesTest.OF_CHART,
+                Set.of(),
+                true,
+                true,
+                autoCpuMode,
+                true,
+                List.of());
         var lookup = new AdmissionHandler.ClusterLookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {

@@ -132,8 +132,8 @@ class ScenariosTest {
     }
 
     private static Set<String> refusals(JsonNode pod) {
-        return RestrictedV2.refusals(
-                Objects.requireNonNull(AdmissionReviews.JSON.convertValue(pod, Pod.class)).getSpec());
+        return RestrictedV2.refusals(Objects.requireNonNull(AdmissionReviews.JSON.convertValue(pod, Pod.class))
+                .getSpec());
     }
 
     @ParameterizedTest

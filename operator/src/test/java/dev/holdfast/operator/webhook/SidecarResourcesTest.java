@@ -128,7 +128,8 @@ class SidecarResourcesTest {
             throws PodRejectedException {
         TestPod pod = TestPod.of(annotations, "resources: {" + Objects.toString(resources, "") + "}", spec);
 
-        ResourceRequirements configured = AutoCpuRequest.withAutoRequest(pod.model().getSpec(), ofLocks, OF_CHART);
+        ResourceRequirements configured =
+                AutoCpuRequest.withAutoRequest(pod.model().getSpec(), ofLocks, OF_CHART);
 
         assertThat(chosen(pod, configured, range)).isEqualTo(cpu + " 96Mi 160Mi");
     }
@@ -166,7 +167,8 @@ class SidecarResourcesTest {
     @ParameterizedTest
     @CsvSource({"1, 1, 1", "17, 1, 17", "2, 2, 22", "50, 50, 70"})
     void severalElectionsNeedMoreThanTheirSum(int locksAndShards, int leaderLocks, int millicores) {
-        assertThat(AutoCpuRequest.millicoresForLocks(locksAndShards, leaderLocks)).isEqualTo(millicores);
+        assertThat(AutoCpuRequest.millicoresForLocks(locksAndShards, leaderLocks))
+                .isEqualTo(millicores);
     }
 
     @Test
@@ -252,7 +254,8 @@ class SidecarResourcesTest {
                 """.formatted(item), LimitRange.class);
     }
 
-    private static String chosen(TestPod pod, ResourceRequirements configured, @Nullable String range) throws PodRejectedException {
+    private static String chosen(TestPod pod, ResourceRequirements configured, @Nullable String range)
+            throws PodRejectedException {
         return text(SidecarResources.of(pod.model(), configured, range == null ? List.of() : List.of(range(range))));
     }
 

@@ -89,8 +89,8 @@ class StopOnLossTest {
 
     private static JsonNode with(JsonNode pod, String path, String fields) {
         JsonNode changed = pod.deepCopy();
-        ObjectNode values =
-                AdmissionReviews.JSON.valueToTree(new KubernetesSerialization().unmarshal("---\n" + fields, Object.class));
+        ObjectNode values = AdmissionReviews.JSON.valueToTree(
+                new KubernetesSerialization().unmarshal("---\n" + fields, Object.class));
         ((ObjectNode) changed.at(path)).setAll(values);
         return changed;
     }
@@ -116,7 +116,8 @@ class StopOnLossTest {
     }
 
     private static JsonNode review(JsonNode pod, String lock) {
-        YamlLockLookup locks = YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: nightly}\nspec: {" + lock + "}");
+        YamlLockLookup locks =
+                YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: nightly}\nspec: {" + lock + "}");
         return AdmissionReviews.response(new AdmissionHandler(Scenario.SETTINGS, locks, (_, _) -> {})
                 .handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
                 .body());

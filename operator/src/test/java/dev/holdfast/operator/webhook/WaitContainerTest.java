@@ -42,8 +42,9 @@ class WaitContainerTest {
         JsonNode pod = WHEN_HELD.pod();
         return AdmissionReviews.patched(
                 pod,
-                AdmissionReviews.response(handler.handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
-                        .body()));
+                AdmissionReviews.response(
+                        handler.handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
+                                .body()));
     }
 
     @Test
@@ -77,7 +78,8 @@ class WaitContainerTest {
         ObjectNode added = ((ArrayNode) later.at("/spec/containers")).insertObject(0);
         added.put("name", "agent").put("image", "agent");
 
-        JsonNode agent = AdmissionReviews.patched(later, WHEN_HELD.review(later)).at("/spec/containers/0");
+        JsonNode agent =
+                AdmissionReviews.patched(later, WHEN_HELD.review(later)).at("/spec/containers/0");
 
         assertThat(agent.at("/env/0/name").asText()).isEqualTo("HOLDFAST_MAY_START");
         assertThat(agent.at("/volumeMounts/0/subPathExpr").asText()).isEqualTo("$(HOLDFAST_MAY_START)");

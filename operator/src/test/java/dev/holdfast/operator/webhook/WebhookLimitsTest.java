@@ -1,10 +1,10 @@
 package dev.holdfast.operator.webhook;
 
 import static dev.holdfast.operator.webhook.SlowCallers.REQUEST_HEAD;
-import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
-import static dev.holdfast.operator.webhook.SlowCallers.post;
-import static dev.holdfast.operator.webhook.SlowCallers.send;
 import static dev.holdfast.operator.webhook.SlowCallers.incompleteRequest;
+import static dev.holdfast.operator.webhook.SlowCallers.post;
+import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
+import static dev.holdfast.operator.webhook.SlowCallers.send;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -177,7 +177,8 @@ class WebhookLimitsTest {
 
         assertThat(readResponse(body)).startsWith("HTTP/1.1 408").contains("within 2000 ms");
         assertThat(readResponse(dripping)).doesNotContain(OK);
-        assertThat(List.of(readResponse(handshake), readResponse(headers), readResponse(body))).containsOnly("");
+        assertThat(List.of(readResponse(handshake), readResponse(headers), readResponse(body)))
+                .containsOnly("");
         send(pooled, GET);
         assertThat(readResponse(pooled)).startsWith("HTTP/1.1 405");
         dripping.close();
@@ -248,7 +249,8 @@ class WebhookLimitsTest {
         listen(512, BYTES, NEVER);
         String chunks = "Transfer-Encoding: chunked\r\n\r\n300001\r\n" + " ".repeat(0x300001);
 
-        assertThat(readResponse(pod.connectTls(REQUEST_HEAD + "a:\r\n".repeat(100)))).contains(" 431 ");
+        assertThat(readResponse(pod.connectTls(REQUEST_HEAD + "a:\r\n".repeat(100))))
+                .contains(" 431 ");
         assertThat(readResponse(pod.connectTls(REQUEST_HEAD + chunks))).startsWith("HTTP/1.1 413");
     }
 
@@ -264,7 +266,9 @@ class WebhookLimitsTest {
         assertThat(readResponse(pod.connectTls(post(containers))))
                 .startsWith("HTTP/1.1 400")
                 .contains("at most 5000 containers");
-        assertThat(readResponse(pod.connectTls(post(utf16)))).startsWith("HTTP/1.1 400").contains("UTF-8");
+        assertThat(readResponse(pod.connectTls(post(utf16))))
+                .startsWith("HTTP/1.1 400")
+                .contains("UTF-8");
     }
 
     private static String review() {

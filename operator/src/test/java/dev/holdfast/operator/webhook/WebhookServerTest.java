@@ -217,8 +217,9 @@ class WebhookServerTest {
 
         for (ObjectNode review : List.of(update, deployment, binding)) {
             // When
-            JsonNode response = AdmissionReviews.response(client().post("/mutate", "application/json", review.toString())
-                    .body());
+            JsonNode response =
+                    AdmissionReviews.response(client().post("/mutate", "application/json", review.toString())
+                            .body());
 
             // Then
             assertThat(response.path("allowed").asBoolean()).isTrue();
@@ -275,7 +276,8 @@ class WebhookServerTest {
         HttpsReply reply = client().post("/mutate", "application/json", review().toString());
 
         // Then
-        assertThat(AdmissionReviews.response(reply.body()).path("allowed").asBoolean()).isTrue();
+        assertThat(AdmissionReviews.response(reply.body()).path("allowed").asBoolean())
+                .isTrue();
         assertThat(waiting).allSatisfy(call -> assertThat(call.get().status()).isEqualTo(200));
     }
 
@@ -303,11 +305,12 @@ class WebhookServerTest {
         // Then
         assertThat(response.path("allowed").asBoolean()).isTrue();
         assertThat(others)
-                .allSatisfy(call -> assertThat(AdmissionReviews.response(call.get().body())
-                                .path("status")
-                                .path("message")
-                                .asText())
-                        .contains("a pod takes part in at most 64 locks"));
+                .allSatisfy(
+                        call -> assertThat(AdmissionReviews.response(call.get().body())
+                                        .path("status")
+                                        .path("message")
+                                        .asText())
+                                .contains("a pod takes part in at most 64 locks"));
     }
 
     private CompletableFuture<HttpsReply> post(ObjectNode review) {

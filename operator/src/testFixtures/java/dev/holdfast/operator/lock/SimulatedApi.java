@@ -56,7 +56,8 @@ final class SimulatedApi {
                 .withResourceVersion("0")
                 .build());
         lock.setSpec(Serialization.unmarshal(
-                "---\n{holders: %d, leaseDuration: %ds%s}".formatted(schedule.holders(), schedule.leaseSeconds(), exposure),
+                "---\n{holders: %d, leaseDuration: %ds%s}"
+                        .formatted(schedule.holders(), schedule.leaseSeconds(), exposure),
                 DistributedLockSpec.class));
         for (int i = 0; i < schedule.pods(); i++) {
             String name = "pod-" + i;

@@ -68,7 +68,8 @@ final class SimulatedCaches {
         this.world = world;
         this.replica = replica;
         this.watchTracker = new WatchTracker(world.time()::nanos);
-        this.informers = FaultSchedule.WATCHED_RESOURCES.stream().map(Informer::new).toList();
+        this.informers =
+                FaultSchedule.WATCHED_RESOURCES.stream().map(Informer::new).toList();
         this.lock = world.api().lock();
         this.pods = world.api().pods();
         this.podsVersion = world.api().podsVersion();
@@ -76,7 +77,9 @@ final class SimulatedCaches {
     }
 
     boolean canRoute() {
-        return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES ? watchTracker.areCurrent() : watchTracker.areRoutingWatchesCurrent();
+        return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES
+                ? watchTracker.areCurrent()
+                : watchTracker.areRoutingWatchesCurrent();
     }
 
     /** Delivers the events of the watches that work. Returns whether one starts a reconciliation, which a new status does not. */

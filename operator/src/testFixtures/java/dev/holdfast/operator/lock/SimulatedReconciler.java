@@ -6,8 +6,8 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
-import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.handover.OfflineHandoverRequester;
+import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -125,7 +125,8 @@ final class SimulatedReconciler {
         handover.request(lock, succession, writes::annotate);
         handover.untilNextStep(succession).ifPresent(this::requeue);
 
-        CrossClusterStatus alone = CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
+        CrossClusterStatus alone =
+                CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
         Optional<Outage> outage = Outage.of(lock.getSpec(), holders, alone, succession::whyUnreadyHolderStays);
         Optional<Duration> grace = outages.remainingGracePeriod(lock, outage);
         grace.ifPresent(this::requeue);
@@ -163,8 +164,12 @@ final class SimulatedReconciler {
     }
 
     private void route(
-            DistributedLock lock, LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandingOver) {
-        trafficRouter.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
+            DistributedLock lock,
+            LockHolders holders,
+            Optional<TrafficRouter.UnreachableMarker> marker,
+            boolean isHandingOver) {
+        trafficRouter
+                .update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
                     if (isHandingOver && targets.isEmpty()) {
                         requeue(LockHolders.HANDOVER_GRACE_PERIOD);
                     } else {

@@ -55,6 +55,7 @@ final class SimulatedRedis implements LockEntriesSnapshot.LockSlots {
 
     @Override
     public Optional<LockEntriesSnapshot.StoredLease> lease(int slot) {
-        return Optional.ofNullable(slots.get(slot)).map(it -> new LockEntriesSnapshot.StoredLease(it.pod, it.renewedAt));
+        return Optional.ofNullable(slots.get(slot))
+                .map(it -> new LockEntriesSnapshot.StoredLease(it.pod, it.renewedAt));
     }
 }

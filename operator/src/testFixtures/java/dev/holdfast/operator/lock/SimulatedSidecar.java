@@ -136,7 +136,8 @@ final class SimulatedSidecar {
         ConditionMessage message = hold.map(held -> ConditionMessage.of(LOCK, held, flags))
                 .orElseGet(() -> ConditionMessage.of(CandidateReport.campaigning(report.follows), flags));
         String reason = hold.isPresent() ? ConditionReasons.HELD : ConditionReasons.CAMPAIGNING;
-        SimulatedApi.setCondition(target, SimulatedApi.CONDITION_TYPE, hold.isPresent(), reason, message.text(), lastTransitionAt);
+        SimulatedApi.setCondition(
+                target, SimulatedApi.CONDITION_TYPE, hold.isPresent(), reason, message.text(), lastTransitionAt);
         target.getMetadata()
                 .getAnnotations()
                 .compute(

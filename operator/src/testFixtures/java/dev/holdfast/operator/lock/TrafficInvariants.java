@@ -100,14 +100,16 @@ final class TrafficInvariants {
 
     void onRequest(String holder) {
         if (healthyFor(holder) > 1) {
-            recordViolation(Invariant.HEALTHY_HOLDER_STAYS, "the operator requests a hand-over of the healthy " + holder);
+            recordViolation(
+                    Invariant.HEALTHY_HOLDER_STAYS, "the operator requests a hand-over of the healthy " + holder);
         }
     }
 
     void onEviction(String holder) {
         // Exception: a sidecar keeps its mark until a report succeeds, even if the operator has removed the mark.
         boolean keepsOldMark = rightlyMarked.contains(holder)
-                && world.now() - unableToReportAt.getOrDefault(holder, SimulatedApi.POD_START_SECOND) <= RECOVERY_SECONDS;
+                && world.now() - unableToReportAt.getOrDefault(holder, SimulatedApi.POD_START_SECOND)
+                        <= RECOVERY_SECONDS;
         if (healthyFor(holder) > RECOVERY_SECONDS && !keepsOldMark) {
             recordViolation(Invariant.HEALTHY_HOLDER_STAYS, "a mark makes the healthy " + holder + " hand over");
         }
@@ -182,9 +184,14 @@ final class TrafficInvariants {
         // A standby that has failed lately may have a back-off or a mark. The status says so only if no holder is
         // Ready.
         boolean mayBackOff = (world.schedule().holders() > 1 || !leaderCapabilities.hasAllWatches)
-                && sidecars.stream().filter(SimulatedSidecar::isWaiting).allMatch(it -> unhealthyAt.containsKey(it.pod));
+                && sidecars.stream()
+                        .filter(SimulatedSidecar::isWaiting)
+                        .allMatch(it -> unhealthyAt.containsKey(it.pod));
         // Redis does not show readiness, so only the watch of pods can tell that a holder has failed.
-        return mayWarmUp || mayBackOff || !leaderCapabilities.seesPods || (!leaderCapabilities.hasAllWatches && !leaderCapabilities.hasMarker);
+        return mayWarmUp
+                || mayBackOff
+                || !leaderCapabilities.seesPods
+                || (!leaderCapabilities.hasAllWatches && !leaderCapabilities.hasMarker);
     }
 
     private Optional<String> problem(SimulatedSidecar sidecar) {
@@ -229,7 +236,8 @@ final class TrafficInvariants {
         for (String replica : SimulatedReplicas.NAMES) {
             ActiveFaults faults = world.faults();
             if (faults.has(replica, Kind.LOST_REPLICA)
-                    || FaultSchedule.ROUTING_RESOURCES.stream().anyMatch(it -> faults.has(replica, Kind.BROKEN_WATCH, it))) {
+                    || FaultSchedule.ROUTING_RESOURCES.stream()
+                            .anyMatch(it -> faults.has(replica, Kind.BROKEN_WATCH, it))) {
                 withoutCaches.add(replica);
             } else if (!faults.has(replica, Kind.BROKEN_WATCH)) {
                 withoutCaches.remove(replica);

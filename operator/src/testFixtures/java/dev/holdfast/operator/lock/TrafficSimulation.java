@@ -17,7 +17,8 @@ final class TrafficSimulation {
     private static final int SETTLE_SECONDS = 420;
 
     /** @param lastProblemAt the last second in which traffic was not where it should be */
-    record Result(FaultSchedule schedule, Optional<Violation> violation, int terms, int lastProblemAt, String eventLog) {
+    record Result(
+            FaultSchedule schedule, Optional<Violation> violation, int terms, int lastProblemAt, String eventLog) {
 
         @Override
         public String toString() {

@@ -94,6 +94,7 @@ final class FakeAutoscaler {
         }
         var response = object("uid", request.path("uid").asText(), "allowed", true, "patchType", "JSONPatch");
         response.put("patch", Json.serialize(patch).getBytes(StandardCharsets.UTF_8));
-        return Json.serialize(object("apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview", "response", response));
+        return Json.serialize(
+                object("apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview", "response", response));
     }
 }

@@ -75,8 +75,9 @@ record Scenario(Path folder) {
 
     /** The webhook's response about a pod. */
     JsonNode review(JsonNode pod) {
-        return AdmissionReviews.response(
-                handler().handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, NAMESPACE))).body());
+        return AdmissionReviews.response(handler()
+                .handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, NAMESPACE)))
+                .body());
     }
 
     /** This scenario's pod after the webhook. */

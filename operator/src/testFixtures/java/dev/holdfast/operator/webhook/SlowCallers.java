@@ -23,7 +23,8 @@ import javax.net.ssl.TrustManagerFactory;
  */
 public final class SlowCallers implements AutoCloseable {
 
-    public static final String REQUEST_HEAD = "POST /mutate HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\n";
+    public static final String REQUEST_HEAD =
+            "POST /mutate HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\n";
 
     private final List<Socket> open = new ArrayList<>();
     private final SSLContext tls = SSLContext.getInstance("TLS");

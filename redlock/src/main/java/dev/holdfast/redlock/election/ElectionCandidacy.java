@@ -74,7 +74,8 @@ final class ElectionCandidacy {
         applyPriority();
         contender.start(left);
         if (isInLongBackoff) {
-            driver.submitAfter(new CompletableFuture<>(), left.minus(DEFAULT_BACKOFF), () -> onLongBackoffEnding(contender));
+            driver.submitAfter(
+                    new CompletableFuture<>(), left.minus(DEFAULT_BACKOFF), () -> onLongBackoffEnding(contender));
         }
     }
 

@@ -197,10 +197,16 @@ class ElectionState {
             Duration validFor = validity.apply(term.lease);
             if (validFor.isPositive()) {
                 return new Leadership.Leading(
-                        term.lease.fencingToken(), term.lease.slot(), validFor, term.startedAt, !term.lease.isPromising());
+                        term.lease.fencingToken(),
+                        term.lease.slot(),
+                        validFor,
+                        term.startedAt,
+                        !term.lease.isPromising());
             }
         }
-        return isStopping ? new Leadership.Stopping() : quorumTracker.nonLeaderState(redlock.nodeStatus(), holder(currentPhase));
+        return isStopping
+                ? new Leadership.Stopping()
+                : quorumTracker.nonLeaderState(redlock.nodeStatus(), holder(currentPhase));
     }
 
     private static Optional<Holder> holder(ElectionPhase phase) {
@@ -478,7 +484,8 @@ class ElectionState {
                 case LeaseEvent.Recovered safe -> emit(new ElectionEvent.Recovered(token, safe.validFor()));
                 case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", ElectionCandidacy.DEFAULT_BACKOFF);
                 // The engine releases a lost lease.
-                case LeaseEvent.Ended _ -> submitWhenDoneOrTimedOut(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
+                case LeaseEvent.Ended _ ->
+                    submitWhenDoneOrTimedOut(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
             }
         }
     }
@@ -500,8 +507,10 @@ class ElectionState {
         }
         if (!term.worker().isEmpty() && mayProlong(term)) {
             Tick now = redlock.now();
-            Duration wait = Collections.min(
-                    List.of(term.remainingWorkerReservation(now), term.remainingHandOverTime(handOverTimeout, now), WORKER_CHECK_INTERVAL));
+            Duration wait = Collections.min(List.of(
+                    term.remainingWorkerReservation(now),
+                    term.remainingHandOverTime(handOverTimeout, now),
+                    WORKER_CHECK_INTERVAL));
             if (wait.isPositive() && !hasReachedMaxHold(term)) {
                 submitAfterDelay(wait, () -> awaitWorker(term));
                 return;
@@ -547,7 +556,8 @@ class ElectionState {
     }
 
     void onListenersFinished(Term term) {
-        boolean mayStillWork = (isSupervised || wasSupervisedAtTermEnd) && confirmedStopToken != term.lease.fencingToken();
+        boolean mayStillWork =
+                (isSupervised || wasSupervisedAtTermEnd) && confirmedStopToken != term.lease.fencingToken();
         submitWhenDoneOrTimedOut(
                 term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.departure()),
                 () -> onReleaseFinished(term));

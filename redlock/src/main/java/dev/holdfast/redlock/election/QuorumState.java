@@ -40,7 +40,9 @@ final class QuorumState {
                 .filter(node -> node.state() != NodeStatus.State.VOTING)
                 .map(node -> new NodeFault(node.address(), node.reason()))
                 .toList();
-        return status == Status.REACHED ? markQuorumLost(new Acquisition.NoQuorum(voting, quorumSize, faults)) : Optional.empty();
+        return status == Status.REACHED
+                ? markQuorumLost(new Acquisition.NoQuorum(voting, quorumSize, faults))
+                : Optional.empty();
     }
 
     /**

@@ -96,16 +96,48 @@ record RosterEntry(
     }
 
     private RosterEntry asTimedOut() {
-        return new RosterEntry(pod, kubernetesNode, joinedAtMicros, sequence, shardCount, MemberState.LEAVES, 0, 0, gracePeriodMillis, roundRobinOffset, false);
+        return new RosterEntry(
+                pod,
+                kubernetesNode,
+                joinedAtMicros,
+                sequence,
+                shardCount,
+                MemberState.LEAVES,
+                0,
+                0,
+                gracePeriodMillis,
+                roundRobinOffset,
+                false);
     }
 
     RosterEntry asGone(int newCount) {
-        return new RosterEntry(pod, kubernetesNode, joinedAtMicros, sequence + 1, newCount, MemberState.GONE, 0, 0, 0, roundRobinOffset, false);
+        return new RosterEntry(
+                pod,
+                kubernetesNode,
+                joinedAtMicros,
+                sequence + 1,
+                newCount,
+                MemberState.GONE,
+                0,
+                0,
+                0,
+                roundRobinOffset,
+                false);
     }
 
     RosterEntry withNextSequence() {
         return new RosterEntry(
-                pod, kubernetesNode, joinedAtMicros, sequence + 1, shardCount, state, ownedShardMask, awaitedShardMask, gracePeriodMillis, roundRobinOffset, isFailing);
+                pod,
+                kubernetesNode,
+                joinedAtMicros,
+                sequence + 1,
+                shardCount,
+                state,
+                ownedShardMask,
+                awaitedShardMask,
+                gracePeriodMillis,
+                roundRobinOffset,
+                isFailing);
     }
 
     String toText() {

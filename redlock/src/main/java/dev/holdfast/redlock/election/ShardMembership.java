@@ -126,7 +126,18 @@ final class ShardMembership {
         this.roster = roster;
         this.leaseDuration = leaseDuration;
         this.onParticipationChanged = onParticipationChanged;
-        this.ownEntry = new RosterEntry(localPod.pod, localPod.kubernetesNode, 0, 0, localPod.shardCount, MemberState.GONE, 0, 0, 0, roundRobinOffset, false);
+        this.ownEntry = new RosterEntry(
+                localPod.pod,
+                localPod.kubernetesNode,
+                0,
+                0,
+                localPod.shardCount,
+                MemberState.GONE,
+                0,
+                0,
+                0,
+                roundRobinOffset,
+                false);
         this.membersChangedAt = environment.now();
     }
 
@@ -174,7 +185,8 @@ final class ShardMembership {
         if (pendingResizeElections != null) {
             return Optional.of(Shards.Obstacle.RESIZING);
         }
-        return shardDemand.obstacle()
+        return shardDemand
+                .obstacle()
                 .or(() -> otherMembers.size() >= ownEntry.shardCount()
                         ? Optional.of(Shards.Obstacle.MORE_PODS_THAN_SHARDS)
                         : Optional.empty());
@@ -187,7 +199,8 @@ final class ShardMembership {
     synchronized boolean hasHealthyMember(Duration minAge) {
         long joinedBy = environment.wallMicros() - MICROSECONDS.convert(minAge);
         return otherMembers.stream()
-                .anyMatch(other -> other.state() == MemberState.TAKES && !other.isFailing() && other.joinedAtMicros() <= joinedBy);
+                .anyMatch(other ->
+                        other.state() == MemberState.TAKES && !other.isFailing() && other.joinedAtMicros() <= joinedBy);
     }
 
     /** Sets whether this pod's work is failing. Other pods see the change after the next write to the roster. */
@@ -224,7 +237,10 @@ final class ShardMembership {
      * An earlier switch would overwrite the old entry while it still protects running work.
      */
     private void finishResize() {
-        if (pendingResizeElections != null && planExecutor != null && !planExecutor.holdsAnyShard() && !mayHaveStoredEntry) {
+        if (pendingResizeElections != null
+                && planExecutor != null
+                && !planExecutor.holdsAnyShard()
+                && !mayHaveStoredEntry) {
             elections = pendingResizeElections;
             pendingResizeElections = null;
             elections.forEach(election -> election.setShardCount(elections.size()));
@@ -258,7 +274,9 @@ final class ShardMembership {
         boolean wasPresent = isParticipating(now);
         boolean acceptedShards = shardDemand.acceptsShards();
         change.accept(shardDemand, now);
-        if (wasPresent != isParticipating(now) || acceptedShards != shardDemand.acceptsShards() || shardDemand.isStopped()) {
+        if (wasPresent != isParticipating(now)
+                || acceptedShards != shardDemand.acceptsShards()
+                || shardDemand.isStopped()) {
             onHeldShardsChanged();
         }
         if (wasPresent && !isParticipating(now)) {
@@ -312,7 +330,8 @@ final class ShardMembership {
     }
 
     private boolean isMembershipValid(Tick now) {
-        return membershipRenewedAt != null && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
+        return membershipRenewedAt != null
+                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
     }
 
     private boolean isParticipating(Tick now) {
@@ -338,7 +357,9 @@ final class ShardMembership {
      * the entry but still renew leases. Without the entry, a pod with a different shard count could start working.
      */
     private boolean isEntryExpiring(Tick now) {
-        return membershipRenewedAt == null ? now.mostSince(startedAt) >= leaseDuration.get().toNanos() : !isMembershipValid(now);
+        return membershipRenewedAt == null
+                ? now.mostSince(startedAt) >= leaseDuration.get().toNanos()
+                : !isMembershipValid(now);
     }
 
     private synchronized void requestEarlyPoll() {
@@ -364,7 +385,9 @@ final class ShardMembership {
 
     private Duration pollInterval() {
         return Duration.ofNanos(Math.clamp(
-                leaseDuration.get().toNanos() / POLLS_PER_LEASE, MIN_POLL_INTERVAL.toNanos(), MAX_POLL_INTERVAL.toNanos()));
+                leaseDuration.get().toNanos() / POLLS_PER_LEASE,
+                MIN_POLL_INTERVAL.toNanos(),
+                MAX_POLL_INTERVAL.toNanos()));
     }
 
     /**
@@ -401,7 +424,9 @@ final class ShardMembership {
             participation = new Participation.Absent();
             mayJoinRoster = false;
             membershipRenewedAt = null;
-            if (!mayHaveStoredEntry && !executor.holdsAnyShard() && (shardDemand.isStopped() || !shardDemand.hasResigned())) {
+            if (!mayHaveStoredEntry
+                    && !executor.holdsAnyShard()
+                    && (shardDemand.isStopped() || !shardDemand.hasResigned())) {
                 lastPollAt = null;
                 return shardDemand.isStopped() ? () -> leftRoster.complete(null) : () -> {};
             }
@@ -447,8 +472,11 @@ final class ShardMembership {
                 : (executor.holdsAnyShard() ? MemberState.LEAVES : MemberState.GONE);
         boolean joins = mayJoinRoster && !ownEntry.isMember();
         // Cover the held leases too, because they keep their duration when the lock's setting is shortened.
-        long maxLeaseMillis = memberState == MemberState.GONE ? 0 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
-        long gracePeriodMillis = 2 * Math.max(maxLeaseMillis, mayPredecessorValidityRemain() ? predecessorLeaseMillis : 0);
+        long maxLeaseMillis = memberState == MemberState.GONE
+                ? 0
+                : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
+        long gracePeriodMillis =
+                2 * Math.max(maxLeaseMillis, mayPredecessorValidityRemain() ? predecessorLeaseMillis : 0);
         RosterEntry updated = new RosterEntry(
                 ownEntry.pod(),
                 ownEntry.kubernetesNode(),
@@ -469,7 +497,8 @@ final class ShardMembership {
                 && environment.now().leastSince(predecessorSeenAt) < MILLISECONDS.toNanos(predecessorLeaseMillis);
     }
 
-    private synchronized void onPollCompleted(ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState written, Tick sent) {
+    private synchronized void onPollCompleted(
+            ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState written, Tick sent) {
         isPollInFlight = false;
         if (written == MemberState.GONE && (read.isPresent() || shardDemand.isStopped())) {
             mayHaveStoredEntry = false;
@@ -479,7 +508,8 @@ final class ShardMembership {
         scheduleNextPoll();
     }
 
-    private void onRosterEntries(ShardPlanExecutor executor, List<RosterEntry> entries, MemberState written, Tick sent) {
+    private void onRosterEntries(
+            ShardPlanExecutor executor, List<RosterEntry> entries, MemberState written, Tick sent) {
         Tick now = environment.now();
         recordMembers(entries, now);
         Optional<RosterEntry> mismatchedEntry = entries.stream()
@@ -540,7 +570,8 @@ final class ShardMembership {
         RosterEntry listed = ownEntry;
         updateOwnEntry(executor);
         boolean shouldRebalance = now.leastSince(membersChangedAt) >= REBALANCE_DELAY.toNanos();
-        executor.applyPlan(ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_POLLS + 2));
+        executor.applyPlan(
+                ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_POLLS + 2));
         updateOwnEntry(executor);
         needsEarlyPoll |= !ownEntry.equals(listed);
     }

@@ -203,14 +203,18 @@ final class ShardPlan {
                     free++;
                 }
             }
-            for (int recipient = leastLoadedAcceptingMember(); free > 0 && recipient != NO_MEMBER; recipient = leastLoadedAcceptingMember()) {
+            for (int recipient = leastLoadedAcceptingMember();
+                    free > 0 && recipient != NO_MEMBER;
+                    recipient = leastLoadedAcceptingMember()) {
                 quotas[recipient]++;
                 free--;
             }
         }
 
         void balanceQuotas() {
-            for (int recipient = leastLoadedAcceptingMember(); recipient != NO_MEMBER && quotas[mostLoadedMember()] - quotas[recipient] > 1; recipient = leastLoadedAcceptingMember()) {
+            for (int recipient = leastLoadedAcceptingMember();
+                    recipient != NO_MEMBER && quotas[mostLoadedMember()] - quotas[recipient] > 1;
+                    recipient = leastLoadedAcceptingMember()) {
                 quotas[mostLoadedMember()]--;
                 quotas[recipient]++;
             }

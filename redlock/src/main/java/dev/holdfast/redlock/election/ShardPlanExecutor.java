@@ -66,7 +66,8 @@ final class ShardPlanExecutor {
      * been notified yet.
      */
     boolean holdsAnyShard() {
-        return admittedLeases.stream().anyMatch(Lease::isHeld) || elections.stream().anyMatch(Election::isLeadingOrReleasing);
+        return admittedLeases.stream().anyMatch(Lease::isHeld)
+                || elections.stream().anyMatch(Election::isLeadingOrReleasing);
     }
 
     void onLeaseAdmitted(Lease lease) {
@@ -138,7 +139,8 @@ final class ShardPlanExecutor {
             boolean mayArrive = !plan.isOwned(shard) || rebalanced.get(shard).equals(own.pod());
             if (holds(shard)) {
                 handOverIfSuccessorWaits(shard, planned.get(shard), others);
-            } else if (own.toPlanMember().acceptsShards() && (isRecentlyPlanned || (isShardWanted[shard] && mayArrive))) {
+            } else if (own.toPlanMember().acceptsShards()
+                    && (isRecentlyPlanned || (isShardWanted[shard] && mayArrive))) {
                 contendFor(shard);
             } else {
                 giveUp(shard, Reason.HANDED_OVER, NO_POD);
@@ -151,7 +153,8 @@ final class ShardPlanExecutor {
      * every member has one. Older versions have none.
      */
     private static List<String> rebalancedOwners(ShardPlan plan, List<RosterEntry> members) {
-        int offset = members.stream().mapToInt(RosterEntry::roundRobinOffset).min().orElseThrow();
+        int offset =
+                members.stream().mapToInt(RosterEntry::roundRobinOffset).min().orElseThrow();
         return offset < 0 ? plan.rebalance() : plan.rebalanceRoundRobin(offset);
     }
 

@@ -295,7 +295,8 @@ public final class Shards implements AutoCloseable {
      * @return whether this poll starts the process's {@link #participation}
      */
     public boolean asked(boolean more) {
-        return membership.updateDemand((shardDemand, now) -> shardDemand.recordPoll(now, more, settings.leaseDuration()));
+        return membership.updateDemand(
+                (shardDemand, now) -> shardDemand.recordPoll(now, more, settings.leaseDuration()));
     }
 
     /**
@@ -321,7 +322,8 @@ public final class Shards implements AutoCloseable {
      * @param standDown the minimum backoff, during which polls do not rejoin the roster; one second if empty
      */
     public void handOver(Optional<Duration> standDown) {
-        membership.updateDemand((shardDemand, now) -> shardDemand.resign(now, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
+        membership.updateDemand(
+                (shardDemand, now) -> shardDemand.resign(now, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
     }
 
     /**

@@ -160,13 +160,25 @@ final class Term {
     synchronized boolean mayBeProlonged() {
         return mayBeProlonged
                 && departure == Departure.IN_ORDER
-                && (endReason == Reason.RESIGNED || endReason == Reason.HANDED_OVER || endReason == Reason.FEWER_HOLDERS);
+                && (endReason == Reason.RESIGNED
+                        || endReason == Reason.HANDED_OVER
+                        || endReason == Reason.FEWER_HOLDERS);
     }
 
     private void save() {
         String to = successor.length() > MAX_SUCCESSOR_NAME_LENGTH ? "" : successor;
         Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !worker.isEmpty());
-        lease.save(new SavedState(startedAt, endReason(), departure, campaignBackoff, to, worker, leaving, workerReservedAt, shardCount).toText());
+        lease.save(new SavedState(
+                        startedAt,
+                        endReason(),
+                        departure,
+                        campaignBackoff,
+                        to,
+                        worker,
+                        leaving,
+                        workerReservedAt,
+                        shardCount)
+                .toText());
     }
 
     /** The first reason for which the term was requested to end; empty if there has been no such request. */
@@ -216,9 +228,13 @@ final class Term {
                     campaignBackoff.toString(),
                     successor
                             + (worker.isEmpty() ? "" : WORKER_FIELD_PREFIX + worker)
-                            + (handOverStartedAt.isPresent() || workerReservedAt.isPresent() ? HAND_OVER_START_FIELD_PREFIX : "")
+                            + (handOverStartedAt.isPresent() || workerReservedAt.isPresent()
+                                    ? HAND_OVER_START_FIELD_PREFIX
+                                    : "")
                             + handOverStartedAt.map(Tick::toText).orElse("")
-                            + workerReservedAt.map(tick -> RESERVATION_FIELD_PREFIX + tick.toText()).orElse("")
+                            + workerReservedAt
+                                    .map(tick -> RESERVATION_FIELD_PREFIX + tick.toText())
+                                    .orElse("")
                             + (shardCount == 0 ? "" : SHARDS_FIELD_PREFIX + shardCount));
         }
 

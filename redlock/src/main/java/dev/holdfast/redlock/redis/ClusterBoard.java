@@ -118,7 +118,8 @@ public final class ClusterBoard {
      */
     public record Reached(String id, Duration uptime) {}
 
-    private record NodeResponse(Reached server, Map<String, ClusterReport> reports, Map<String, StoredLockState> locks) {}
+    private record NodeResponse(
+            Reached server, Map<String, ClusterReport> reports, Map<String, StoredLockState> locks) {}
 
     /**
      * Writes this cluster's report, and reads the reports of the other clusters and the given locks. The first call
@@ -145,19 +146,27 @@ public final class ClusterBoard {
                 Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
                 (_, connection) -> Optional.of(exchange(set, connection, report, before, locks)),
                 (_, _) -> Optional.empty());
-        List<NodeResponse> responses = outcomes.stream().flatMap(Optional::stream).toList();
+        List<NodeResponse> responses =
+                outcomes.stream().flatMap(Optional::stream).toList();
         int quorum = NodeCalls.quorum(set);
         reachedServerIds = outcomes.stream()
-                .map(outcome -> outcome.map(nodeResponse -> nodeResponse.server.id).orElse(ClusterReport.NO_SERVER))
+                .map(outcome ->
+                        outcome.map(nodeResponse -> nodeResponse.server.id).orElse(ClusterReport.NO_SERVER))
                 .toList();
         nameClaim = before.afterReading(
-                responses.stream().map(nodeResponse -> identityClaimingOwnName(set, nodeResponse.reports)).toList(), outcomes.size(), replaces);
+                responses.stream()
+                        .map(nodeResponse -> identityClaimingOwnName(set, nodeResponse.reports))
+                        .toList(),
+                outcomes.size(),
+                replaces);
         Name name = nameClaim.ownsName()
                 ? new Name.Own()
                 : nameClaim.rivalIdentity().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
         return new Reading(
                 name,
-                outcomes.stream().map(outcome -> outcome.map(NodeResponse::server)).toList(),
+                outcomes.stream()
+                        .map(outcome -> outcome.map(NodeResponse::server))
+                        .toList(),
                 newestReports(responses),
                 responses.size() < quorum ? Map.of() : summarizeLocks(locks, responses, quorum));
     }
@@ -185,17 +194,21 @@ public final class ClusterBoard {
         }
         String own = set.clusters().getFirst();
         if (!report.servers().isEmpty() && claim.mayOverwrite(identityClaimingOwnName(set, reports))) {
-            Object stored = connection.call(
-                    command(Command.EVAL, COMPARE_AND_SET_SCRIPT, "1", set.keys().clusterReportKey(own))
-                            .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
-                            .add(report.toText(now)));
+            Object stored = connection.call(command(
+                            Command.EVAL,
+                            COMPARE_AND_SET_SCRIPT,
+                            "1",
+                            set.keys().clusterReportKey(own))
+                    .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
+                    .add(report.toText(now)));
             reports.remove(own);
             ClusterReport.parse(stringOrEmpty(List.of(stored), 0), now).ifPresent(found -> reports.put(own, found));
         }
         return new NodeResponse(server, reports, readLocks(set, connection, List.copyOf(locks), now));
     }
 
-    private static Map<String, StoredLockState> readLocks(NodeSet set, NodeConnection connection, List<String> locks, long now) {
+    private static Map<String, StoredLockState> readLocks(
+            NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
             connection.write(
                     command(Command.MGET, set.keys().entryKey(lock), set.keys().pausingClustersKey(lock)));

@@ -21,7 +21,12 @@ import java.util.stream.Stream;
  * @param identity the identity of this cluster
  * @param ownsName whether this cluster owns the name
  */
-record ClusterNameClaim(String identity, boolean ownsName, String lastKnownOwner, Optional<String> rivalIdentity, Set<String> overwritableIdentities) {
+record ClusterNameClaim(
+        String identity,
+        boolean ownsName,
+        String lastKnownOwner,
+        Optional<String> rivalIdentity,
+        Set<String> overwritableIdentities) {
 
     /** The identity that stands for a Redis node without a report. */
     static final String NO_IDENTITY = "";
@@ -44,8 +49,9 @@ record ClusterNameClaim(String identity, boolean ownsName, String lastKnownOwner
      */
     ClusterNameClaim afterReading(List<String> stored, int nodes, String replaces) {
         int quorum = NodeCalls.quorum(nodes);
-        List<String> claimants =
-                stored.stream().filter(claimant -> isValidClaimant(claimant, replaces)).toList();
+        List<String> claimants = stored.stream()
+                .filter(claimant -> isValidClaimant(claimant, replaces))
+                .toList();
         // All claimants must compute the same ranking: by number of nodes, descending, and then alphabetically.
         List<String> ranking = claimants.stream()
                 .distinct()
@@ -66,8 +72,8 @@ record ClusterNameClaim(String identity, boolean ownsName, String lastKnownOwner
         Optional<String> ahead = ranking.stream()
                 .filter(claimant -> !claimant.equals(identity))
                 .findFirst()
-                .filter(other ->
-                        other.equals(ranking.getFirst()) || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
+                .filter(other -> other.equals(ranking.getFirst())
+                        || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
         Set<String> losers = ahead.isPresent()
                 ? Set.of()
                 : Stream.concat(Stream.of(NO_IDENTITY), stored.stream()).collect(Collectors.toUnmodifiableSet());

@@ -101,7 +101,8 @@ final class ExternalNodeProbe implements AutoCloseable {
      */
     synchronized boolean changeMembership(Change change) {
         try {
-            return callScript(connection, sendSource -> scripts.encodeMembershipChange(change, sendSource)).equals(REPLY_CHANGED);
+            return callScript(connection, sendSource -> scripts.encodeMembershipChange(change, sendSource))
+                    .equals(REPLY_CHANGED);
         } catch (RuntimeException _) {
             disconnect(); // The next probe reports the reason.
             return false;

@@ -31,7 +31,8 @@ final class Failures {
 
     static final Failure RESPONSE_TIMED_OUT = new Failure("no answer in time", FailureCause.TIMEOUT);
 
-    static final String OUT_OF_MEMORY_MESSAGE = "it is out of memory; it renews and releases leases, but grants no locks";
+    static final String OUT_OF_MEMORY_MESSAGE =
+            "it is out of memory; it renews and releases leases, but grants no locks";
 
     /** The known prefixes of Redis error replies, each with its explanation. The first match wins. */
     private static final List<Map.Entry<String, String>> KNOWN_ERROR_PREFIXES = List.of(
@@ -119,7 +120,8 @@ final class Failures {
     static Failure of(Throwable e) {
         Failure failure = classify(e);
         String text = failure.reason().replaceAll("\\p{Cntrl}", " ");
-        return new Failure(text.length() > MAX_REASON_CHARS ? text.substring(0, MAX_REASON_CHARS) + "…" : text, failure.cause());
+        return new Failure(
+                text.length() > MAX_REASON_CHARS ? text.substring(0, MAX_REASON_CHARS) + "…" : text, failure.cause());
     }
 
     private static Failure classify(Throwable e) {

@@ -36,11 +36,14 @@ public final class Functions {
     private static final int RDB_NO_CHECKSUM = 0;
 
     private static final String LIBRARY_HEADER_PREFIX = "#!lua name=";
-    private static final String LIBRARY_TEMPLATE = Script.asLocalFunctions() + new String(Scripts.readScript("functions.lua"), UTF_8);
-    private static final String VERSION_HASH = new String(Scripts.sha1Hex(LIBRARY_TEMPLATE.getBytes(UTF_8)), US_ASCII).substring(0, 8);
+    private static final String LIBRARY_TEMPLATE =
+            Script.asLocalFunctions() + new String(Scripts.readScript("functions.lua"), UTF_8);
+    private static final String VERSION_HASH =
+            new String(Scripts.sha1Hex(LIBRARY_TEMPLATE.getBytes(UTF_8)), US_ASCII).substring(0, 8);
 
     /** The source code of this version's function library. */
-    static final String CURRENT_LIBRARY = LIBRARY_HEADER_PREFIX + "holdfast_" + VERSION_HASH + "\n" + LIBRARY_TEMPLATE.replace("VERSION", VERSION_HASH);
+    static final String CURRENT_LIBRARY = LIBRARY_HEADER_PREFIX + "holdfast_" + VERSION_HASH + "\n"
+            + LIBRARY_TEMPLATE.replace("VERSION", VERSION_HASH);
 
     private Functions() {}
 

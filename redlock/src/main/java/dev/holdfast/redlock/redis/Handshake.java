@@ -177,7 +177,8 @@ final class Handshake {
      * @param tokenFloor the lower limit of the fencing tokens that the node grants
      * @param generation identifies the node's data, and changes when the node is admitted after losing it
      */
-    record AdmissionMarker(String text, String nodeId, String runId, String generation, String tokenFloor, long maxLeaseMillis) {
+    record AdmissionMarker(
+            String text, String nodeId, String runId, String generation, String tokenFloor, long maxLeaseMillis) {
 
         private static final int FIELD_COUNT = 6;
 

@@ -4,8 +4,8 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.PauseScript.UnpausedSlot;
 import dev.holdfast.redlock.redis.PauseScript.NodePauseState;
+import dev.holdfast.redlock.redis.PauseScript.UnpausedSlot;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -46,7 +46,8 @@ public final class LockBar {
      * How often held slots are polled for a release. It is well below the time for which other waiters hold back after
      * a release.
      */
-    private static final long RELEASE_POLL_INTERVAL_NANOS = Duration.ofMillis(25).toNanos();
+    private static final long RELEASE_POLL_INTERVAL_NANOS =
+            Duration.ofMillis(25).toNanos();
 
     /**
      * The fraction of its lease after which a holder that has not renewed is displaced. A live holder renews after a
@@ -152,8 +153,9 @@ public final class LockBar {
             return nodeObservation;
         });
         observationsByNode = outcomes.stream()
-                .map(outcome ->
-                        outcome instanceof Outcome.Done<NodeObservation>(var nodeObservation) ? nodeObservation.slotObservations : Map.<Integer, SlotObservation>of())
+                .map(outcome -> outcome instanceof Outcome.Done<NodeObservation>(var nodeObservation)
+                        ? nodeObservation.slotObservations
+                        : Map.<Integer, SlotObservation>of())
                 .toList();
         Survey survey = summarizeOutcomes(set, outcomes);
         wasPaused = survey.isBarred;
@@ -176,13 +178,17 @@ public final class LockBar {
                 queueAs,
                 slot -> Optional.ofNullable(known.get(slot))
                         .flatMap(at -> nextStep(at, sent, mayDisplace))
-                        .orElse(spared.contains(slot) ? PauseScript.STEP_PAUSE_UNLESS_MISSING : PauseScript.STEP_PAUSE));
+                        .orElse(
+                                spared.contains(slot)
+                                        ? PauseScript.STEP_PAUSE_UNLESS_MISSING
+                                        : PauseScript.STEP_PAUSE));
         // Like a contender, measure how long a record is unchanged from the arrival of the response.
         Tick received = environment.now();
         Map<Integer, SlotObservation> updated = new HashMap<>();
         nodePauseState.unpausedSlots().forEach((slot, open) -> {
             SlotObservation earlier = known.get(slot);
-            updated.put(slot, earlier != null && earlier.slot.equals(open) ? earlier : new SlotObservation(open, received));
+            updated.put(
+                    slot, earlier != null && earlier.slot.equals(open) ? earlier : new SlotObservation(open, received));
         });
         return new NodeObservation(nodePauseState, updated);
     }
@@ -192,7 +198,8 @@ public final class LockBar {
         if (observation.slot.isDisplaced()) {
             return elapsedLeases >= 1 ? Optional.of(observation.slot.leaseRecord()) : Optional.empty();
         }
-        return observation.slot.isHeld() && (elapsedLeases >= OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
+        return observation.slot.isHeld()
+                        && (elapsedLeases >= OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
                 ? Optional.of(observation.slot.attemptId())
                 : Optional.empty();
     }
@@ -214,14 +221,17 @@ public final class LockBar {
         for (int node = 0; node < outcomes.size(); node++) {
             boolean isRecorded = external.isEmpty() || external.get(node).state() == NodeStatus.State.VOTING;
             switch (outcomes.get(node)) {
-                case Outcome.Done<NodeObservation>(var nodeObservation) when nodeObservation.pauseState.isVoting() && isRecorded -> voting.add(nodeObservation.pauseState);
+                case Outcome.Done<NodeObservation>(var nodeObservation)
+                when nodeObservation.pauseState.isVoting() && isRecorded -> voting.add(nodeObservation.pauseState);
                 case Outcome.Done<NodeObservation> _ -> faults.add(set.nodes().get(node) + ": it does not vote yet");
-                case Outcome.Failed<NodeObservation>(var reason) -> faults.add(set.nodes().get(node) + ": " + reason);
+                case Outcome.Failed<NodeObservation>(var reason) ->
+                    faults.add(set.nodes().get(node) + ": " + reason);
             }
         }
         List<Integer> open = IntStream.range(0, slotCount)
                 .filter(slot -> voting.stream()
-                                .filter(nodePauseState -> !nodePauseState.unpausedSlots().containsKey(slot))
+                                .filter(nodePauseState ->
+                                        !nodePauseState.unpausedSlots().containsKey(slot))
                                 .count()
                         < NodeCalls.quorum(set))
                 .boxed()
@@ -229,7 +239,9 @@ public final class LockBar {
         return new Survey(
                 open.isEmpty(),
                 voting.stream().mapToLong(NodePauseState::greatestToken).max().orElse(0),
-                open.stream().flatMap(slot -> remainingLeases(slot, voting).stream()).toList(),
+                open.stream()
+                        .flatMap(slot -> remainingLeases(slot, voting).stream())
+                        .toList(),
                 List.copyOf(faults));
     }
 
@@ -269,8 +281,8 @@ public final class LockBar {
         return SharedNodes.callEachNode(
                         set,
                         resolver,
-                        (node, connection) ->
-                                new PauseScript(set, node, connection, lock).runSteps(MAX_SHARDS, "", _ -> PauseScript.STEP_LIFT_PAUSE))
+                        (node, connection) -> new PauseScript(set, node, connection, lock)
+                                .runSteps(MAX_SHARDS, "", _ -> PauseScript.STEP_LIFT_PAUSE))
                 .stream()
                 .allMatch(outcome -> outcome instanceof Outcome.Done<NodePauseState>);
     }

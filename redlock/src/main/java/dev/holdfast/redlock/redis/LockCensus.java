@@ -74,7 +74,8 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                                 entries.getFirst().group("holder"),
                                 fieldValuesDescending(entries, "number").get(quorum - 1)),
                         fieldValuesDescending(entries, "operation").getFirst(),
-                        Duration.ofMillis(fieldValuesDescending(entries, "lease").getFirst())));
+                        Duration.ofMillis(
+                                fieldValuesDescending(entries, "lease").getFirst())));
     }
 
     private static List<Long> fieldValuesDescending(List<Matcher> entries, String field) {

@@ -101,12 +101,18 @@ public final class LockEntries {
     }
 
     private static Map<String, Map<String, String>> read(
-            NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots, boolean truncateValues) {
+            NodeSet set,
+            int node,
+            NodeConnection connection,
+            Map<String, Map<String, Integer>> slots,
+            boolean truncateValues) {
         Handshake handshake = new Handshake(set, node);
         handshake.checkServer(connection);
         List<String> uids = List.copyOf(slots.keySet());
         List<String> markers = readValues(
-                connection, uids.stream().map(uid -> new NodeKeys(uid).admissionMarkerKey()).toList(), truncateValues);
+                connection,
+                uids.stream().map(uid -> new NodeKeys(uid).admissionMarkerKey()).toList(),
+                truncateValues);
 
         Map<String, Map<String, String>> bySet = new HashMap<>();
         Map<String, String> entries = new HashMap<>();
@@ -140,14 +146,17 @@ public final class LockEntries {
             List<String> some = keys.subList(from, Math.min(from + BATCH_SIZE, keys.size()));
             List<?> replies;
             if (truncateValues) {
-                some.forEach(key -> connection.write(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
+                some.forEach(key ->
+                        connection.write(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
                 replies = connection.getMany(some.size());
             } else {
                 replies = (List<?>) connection.call(command(Command.MGET, some.toArray(String[]::new)));
             }
             for (int i = 0; i < some.size(); i++) {
                 values.add(
-                        replies.get(i) instanceof byte[] text && text.length <= MAX_VALUE_BYTES ? new String(text, UTF_8) : "");
+                        replies.get(i) instanceof byte[] text && text.length <= MAX_VALUE_BYTES
+                                ? new String(text, UTF_8)
+                                : "");
             }
         }
         return values;
@@ -186,7 +195,10 @@ public final class LockEntries {
                 .map(ENTRY_PATTERN::matcher)
                 .filter(Matcher::matches)
                 .toList();
-        if (entries.stream().filter(entry -> provesLeaseEnded(entry, holder, token)).count() >= quorum) {
+        if (entries.stream()
+                        .filter(entry -> provesLeaseEnded(entry, holder, token))
+                        .count()
+                >= quorum) {
             return true;
         }
         // The same process may have acquired the lock again. A single node may have given the original lease a number

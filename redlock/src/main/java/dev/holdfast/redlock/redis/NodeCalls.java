@@ -45,7 +45,8 @@ final class NodeCalls {
     }
 
     /** Runs the operation on a new connection to each Redis node, in parallel, for at most {@link #CALL_TIMEOUT}. */
-    static <T> List<T> callEachNode(NodeSet set, Optional<NodeResolver> resolver, NodeOperation<T> work, FailureHandler<T> failed) {
+    static <T> List<T> callEachNode(
+            NodeSet set, Optional<NodeResolver> resolver, NodeOperation<T> work, FailureHandler<T> failed) {
         return fanOut(set, CALL_TIMEOUT, node -> callNode(set, resolver, node, work), failed);
     }
 
@@ -77,7 +78,8 @@ final class NodeCalls {
                     .mapToObj(node -> switch (done.get(node).state()) {
                         case SUCCESS -> done.get(node).resultNow();
                         case FAILED ->
-                            failed.resultFor(node, Failures.describe(done.get(node).exceptionNow()));
+                            failed.resultFor(
+                                    node, Failures.describe(done.get(node).exceptionNow()));
                         case CANCELLED, RUNNING -> failed.resultFor(node, Failures.RESPONSE_TIMED_OUT.reason());
                     })
                     .toList();

@@ -21,8 +21,10 @@ import redis.clients.jedis.Protocol.Command;
  * @param connectedClients the number of open connections
  * @param maxClients the node's {@code maxclients}
  */
-record NodeClients(NodeConnection adminConnection, long connectedClients, long maxClients, long totalConnectionsReceived) {
-    private static final Pattern CLIENT_LIST_LINE_PATTERN = Pattern.compile("\\bid=(\\d+) addr=(\\S+):\\d+ .* user=(\\S+)");
+record NodeClients(
+        NodeConnection adminConnection, long connectedClients, long maxClients, long totalConnectionsReceived) {
+    private static final Pattern CLIENT_LIST_LINE_PATTERN =
+            Pattern.compile("\\bid=(\\d+) addr=(\\S+):\\d+ .* user=(\\S+)");
 
     /** The number of client ids per CLIENT LIST command. A list of all connections would be too large for one reply. */
     private static final int ID_BATCH_SIZE = 500;
@@ -50,7 +52,8 @@ record NodeClients(NodeConnection adminConnection, long connectedClients, long m
                 listClientsNewestFirst().stream().collect(Collectors.groupingBy(Client::user)).values().stream()
                         .max(Comparator.comparingInt(List::size));
         busiest.ifPresent(clients -> clients.stream().collect(Collectors.groupingBy(Client::address)).values().stream()
-                .flatMap(ofAddress -> ofAddress.stream().limit(Math.max(0, ofAddress.size() - ALLOWED_CONNECTIONS_PER_ADDRESS)))
+                .flatMap(ofAddress ->
+                        ofAddress.stream().limit(Math.max(0, ofAddress.size() - ALLOWED_CONNECTIONS_PER_ADDRESS)))
                 .limit(connectedClients - maxClients * 4 / 5)
                 .forEach(client -> adminConnection.call(command(Command.CLIENT, "KILL", "ID", client.id))));
         return busiest.map(clients -> clients.getFirst().user);
@@ -59,13 +62,15 @@ record NodeClients(NodeConnection adminConnection, long connectedClients, long m
     private List<Client> listClientsNewestFirst() {
         List<Client> clients = new ArrayList<>();
         for (long id = totalConnectionsReceived + ID_BATCH_SIZE;
-                id > Math.max(0, totalConnectionsReceived - MAX_SCANNED_CLIENT_IDS) && clients.size() < connectedClients;
+                id > Math.max(0, totalConnectionsReceived - MAX_SCANNED_CLIENT_IDS)
+                        && clients.size() < connectedClients;
                 id -= ID_BATCH_SIZE) {
             CommandArguments list = command(Command.CLIENT, "LIST", "ID");
             for (long each = id; each > Math.max(0, id - ID_BATCH_SIZE); each--) {
                 list.add(each);
             }
-            CLIENT_LIST_LINE_PATTERN.matcher(new String((byte[]) adminConnection.call(list), UTF_8))
+            CLIENT_LIST_LINE_PATTERN
+                    .matcher(new String((byte[]) adminConnection.call(list), UTF_8))
                     .results()
                     .forEach(found -> clients.add(new Client(found.group(1), found.group(2), found.group(3))));
         }

@@ -84,7 +84,8 @@ final class NodeConnection extends Connection {
     private NodeConnection(Socket tcpSocket, Socket plaintextSocket) throws IOException {
         super(() -> plaintextSocket);
         this.tcpSocket = tcpSocket;
-        this.replyStream = new RedisInputStream(new ReplyLimitingInputStream(new DispatchTracker(plaintextSocket.getInputStream())));
+        this.replyStream = new RedisInputStream(
+                new ReplyLimitingInputStream(new DispatchTracker(plaintextSocket.getInputStream())));
     }
 
     /** Connects and authenticates, using the system's DNS resolver. */

@@ -23,7 +23,8 @@ import redis.clients.jedis.Protocol.Command;
  */
 public final class NodeLoad implements AutoCloseable {
     private static final byte[] MEMORY_USAGE_SCRIPT = Scripts.readScript("usage.lua");
-    private static final String MARK_OVER_QUOTA_SCRIPT = "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";
+    private static final String MARK_OVER_QUOTA_SCRIPT =
+            "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";
 
     /** The TTL of the key that marks a set as over its quota. It outlasts a failover of the operator. */
     private static final Duration OVER_QUOTA_MARK_TTL = Duration.ofMinutes(1);
@@ -107,9 +108,15 @@ public final class NodeLoad implements AutoCloseable {
         ToLongFunction<String> number = name -> Long.parseLong(info.getOrDefault(name, "0"));
         long limit = number.applyAsLong("maxmemory");
         double used = limit == 0 ? 0 : (double) number.applyAsLong("used_memory") / limit;
-        Set<String> overQuota = used < QUOTA_CHECK_MEMORY_FRACTION ? Set.of() : findSetsLargerThan(SET_QUOTA_MEMORY_FRACTION * limit, connection);
-        overQuota.forEach(uid -> connection.call(
-                command(Command.EVAL, MARK_OVER_QUOTA_SCRIPT, "1", new NodeKeys(uid).overQuotaKey(), Long.toString(OVER_QUOTA_MARK_TTL.toMillis()))));
+        Set<String> overQuota = used < QUOTA_CHECK_MEMORY_FRACTION
+                ? Set.of()
+                : findSetsLargerThan(SET_QUOTA_MEMORY_FRACTION * limit, connection);
+        overQuota.forEach(uid -> connection.call(command(
+                Command.EVAL,
+                MARK_OVER_QUOTA_SCRIPT,
+                "1",
+                new NodeKeys(uid).overQuotaKey(),
+                Long.toString(OVER_QUOTA_MARK_TTL.toMillis()))));
         NodeClients clients = new NodeClients(
                 connection,
                 number.applyAsLong("connected_clients"),
@@ -132,8 +139,10 @@ public final class NodeLoad implements AutoCloseable {
         long sampled = 0;
         String cursor = "0";
         do {
-            List<?> step = (List<?>) connection.call(
-                    new CommandArguments(Command.EVAL).add(MEMORY_USAGE_SCRIPT).add(0).add(cursor));
+            List<?> step = (List<?>) connection.call(new CommandArguments(Command.EVAL)
+                    .add(MEMORY_USAGE_SCRIPT)
+                    .add(0)
+                    .add(cursor));
             cursor = Replies.stringAt(step, 0);
             sampled += (Long) step.get(1);
             for (int i = 2; i < step.size(); i += 2) {

@@ -126,7 +126,8 @@ public final class NodeResolver {
         lookup.doneOrTimedOut.join();
         List<InetAddress> addresses = lookup.response.getNow(null);
         if (addresses == null) {
-            Optional<InetAddress> known = knownAddress.apply(node.host()).filter(it -> !isAddressRevoked(nameOfAddress, it));
+            Optional<InetAddress> known =
+                    knownAddress.apply(node.host()).filter(it -> !isAddressRevoked(nameOfAddress, it));
             if (known.isEmpty()) {
                 lookup.isBlockingCaller = true;
                 addresses = lookup.response.join();
@@ -205,7 +206,8 @@ public final class NodeResolver {
                 : message.endsWith("Temporary failure in name resolution") || message.endsWith("Try again");
     }
 
-    private synchronized void recordLookupResult(String name, boolean hadNoResponse, Optional<InetAddress> revokedAddress) {
+    private synchronized void recordLookupResult(
+            String name, boolean hadNoResponse, Optional<InetAddress> revokedAddress) {
         LookupFailure last = lastFailures.remove(name);
         if (hadNoResponse) {
             lastFailures.put(name, new LookupFailure(true, last == null ? Optional.empty() : last.revokedAddress));

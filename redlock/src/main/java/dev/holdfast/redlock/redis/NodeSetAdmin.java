@@ -87,7 +87,8 @@ public final class NodeSetAdmin {
                     "the server has been a Redis node of a set before, so this set is not fresh");
         }
         long longest = set.maxLease().toMillis();
-        return new Request.Admit(Replies.stringAt(status, 1), Replies.stringAt(status, 2), floor, longest, set.durable());
+        return new Request.Admit(
+                Replies.stringAt(status, 1), Replies.stringAt(status, 2), floor, longest, set.durable());
     }
 
     /**
@@ -117,7 +118,9 @@ public final class NodeSetAdmin {
      * is unresponsive.
      */
     public static List<NodeStatus> inspect(NodeSet set) {
-        return inspect(set, Optional.empty()).stream().map(NodeInspection::status).toList();
+        return inspect(set, Optional.empty()).stream()
+                .map(NodeInspection::status)
+                .toList();
     }
 
     /**
@@ -151,7 +154,11 @@ public final class NodeSetAdmin {
                     State state = probeResult.sight.status() instanceof Reply.Unreachable
                             ? State.UNREACHABLE
                             : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
-                    return toInspection(set, node, state, new Failure(objection, probeResult.cause.or(() -> sights.failureCause(node))));
+                    return toInspection(
+                            set,
+                            node,
+                            state,
+                            new Failure(objection, probeResult.cause.or(() -> sights.failureCause(node))));
                 })
                 .toList();
     }
@@ -189,7 +196,11 @@ public final class NodeSetAdmin {
                             resolver,
                             node,
                             (_, connection) -> handshake.perform(connection).isPresent())
-                    ? toInspection(set, node, State.VOTING, new Failure(handshake.isOutOfMemory() ? Failures.OUT_OF_MEMORY_MESSAGE : ""))
+                    ? toInspection(
+                            set,
+                            node,
+                            State.VOTING,
+                            new Failure(handshake.isOutOfMemory() ? Failures.OUT_OF_MEMORY_MESSAGE : ""))
                     : toInspection(set, node, State.QUARANTINED, new Failure(handshake.noVoteReason()));
         } catch (RuntimeException e) {
             return toInspection(set, node, State.UNREACHABLE, Failures.of(e));
@@ -197,7 +208,8 @@ public final class NodeSetAdmin {
     }
 
     private static NodeInspection toInspection(NodeSet set, int node, State state, Failure why) {
-        return new NodeInspection(new NodeStatus(set.nodes().get(node).toString(), state, why.reason(), 0), why.cause());
+        return new NodeInspection(
+                new NodeStatus(set.nodes().get(node).toString(), state, why.reason(), 0), why.cause());
     }
 
     /**

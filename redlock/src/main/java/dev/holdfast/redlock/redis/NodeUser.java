@@ -64,7 +64,8 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         if (!NAME_PATTERN.matcher(name).matches() || name.equals("default")) {
             throw new IllegalArgumentException("\"" + name + "\" cannot be the name of a user");
         }
-        if (!passwordHashes.stream().allMatch(hash -> SHA256_HEX_PATTERN.matcher(hash).matches())) {
+        if (!passwordHashes.stream()
+                .allMatch(hash -> SHA256_HEX_PATTERN.matcher(hash).matches())) {
             throw new IllegalArgumentException("the passwords of user " + name + " must be SHA-256 hashes");
         }
         if (uid.isEmpty() != (rights == Rights.EVERYTHING) || !uid.matches("[A-Za-z0-9._-]*")) {
@@ -84,7 +85,8 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     /** Returns the contents of an {@code aclfile} with these users. No other user can log in. */
     public static String file(Collection<NodeUser> users) {
         return Stream.concat(
-                        Stream.of(DISABLE_DEFAULT_USER_LINE), users.stream().map(user -> "user " + user.name + " " + user.aclRules()))
+                        Stream.of(DISABLE_DEFAULT_USER_LINE),
+                        users.stream().map(user -> "user " + user.name + " " + user.aclRules()))
                 .collect(Collectors.joining("\n", "", "\n"));
     }
 
@@ -106,7 +108,8 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         if (words.length < 3 || !words[0].equals("user")) {
             throw new IllegalArgumentException("not a user of Redis nodes: " + words[0]);
         }
-        List<String> hashes = PASSWORD_RULE_PATTERN.matcher(line)
+        List<String> hashes = PASSWORD_RULE_PATTERN
+                .matcher(line)
                 .results()
                 .map(password -> password.group(1))
                 .toList();
@@ -123,6 +126,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         String keys = new NodeKeys(uid).allKeysGlob();
         return rights == Rights.EVERYTHING
                 ? "on" + passwords + " ~* &* +@all"
-                : "on" + passwords + " ~" + keys + " resetchannels &" + keys + " -@all" + rights.scriptAclRules + COMMAND_ACL_RULES;
+                : "on" + passwords + " ~" + keys + " resetchannels &" + keys + " -@all" + rights.scriptAclRules
+                        + COMMAND_ACL_RULES;
     }
 }

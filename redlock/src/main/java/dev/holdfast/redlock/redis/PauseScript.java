@@ -88,7 +88,9 @@ final class PauseScript {
             String name = NodeKeys.slotName(lock, slot);
             command.add(set.keys().entryKey(name)).add(set.keys().waitQueueKey(name));
         }
-        command.add(set.keys().pausingClustersKey(lock)).add(expectedMarkerPrefix).add(successor);
+        command.add(set.keys().pausingClustersKey(lock))
+                .add(expectedMarkerPrefix)
+                .add(successor);
         for (int slot = 0; slot < slots; slot++) {
             command.add(steps.apply(slot));
         }
@@ -98,7 +100,8 @@ final class PauseScript {
             List<?> slot = (List<?>) each;
             open.put(Integer.parseInt(Replies.stringAt(slot, 0)), parseUnpausedSlot(slot));
         }
-        return new NodePauseState(Replies.stringAt(answer, 0).equals("1"), Long.parseLong(Replies.stringAt(answer, 1)), open);
+        return new NodePauseState(
+                Replies.stringAt(answer, 0).equals("1"), Long.parseLong(Replies.stringAt(answer, 1)), open);
     }
 
     private static UnpausedSlot parseUnpausedSlot(List<?> slot) {

@@ -44,7 +44,9 @@ final class RedisExternalNode implements ExternalNode {
 
     @Override
     public void change(Change change, Consumer<Boolean> changed) {
-        Thread.ofVirtual().name("holdfast-look").start(() -> changed.accept(externalNodeProbe.changeMembership(change)));
+        Thread.ofVirtual()
+                .name("holdfast-look")
+                .start(() -> changed.accept(externalNodeProbe.changeMembership(change)));
     }
 
     @Override

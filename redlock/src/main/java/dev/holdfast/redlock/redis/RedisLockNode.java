@@ -237,7 +237,8 @@ final class RedisLockNode implements LockNode {
 
     private void onConnected(NodeConnection fresh, Handshake checked, Optional<AdmissionMarker> admitted) {
         isConnecting = false;
-        if (closed || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
+        if (closed
+                || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
             fresh.abort();
             return;
         }
@@ -306,7 +307,8 @@ final class RedisLockNode implements LockNode {
 
     private void scheduleReconnect() {
         isConnecting = true;
-        long jittered = (long) (reconnectBackoffNanos * (0.5 + environment.random().nextDouble() / 2));
+        long jittered =
+                (long) (reconnectBackoffNanos * (0.5 + environment.random().nextDouble() / 2));
         reconnectBackoffNanos = Math.min(2 * reconnectBackoffNanos, MAX_RECONNECT_BACKOFF_NANOS);
         environment.after(
                 jittered,
@@ -368,7 +370,10 @@ final class RedisLockNode implements LockNode {
             isConnecting = true;
             downReason = null;
             try {
-                Thread.ofPlatform().daemon().name("holdfast-connect-" + nodeIndex).start(this::connectAndHandshake);
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("holdfast-connect-" + nodeIndex)
+                        .start(this::connectAndHandshake);
             } catch (OutOfMemoryError noThread) {
                 onConnectFailure(noThread); // Schedule a retry, or no further attempt would follow.
             }
@@ -420,7 +425,8 @@ final class RedisLockNode implements LockNode {
      * may not vote.
      */
     private @Nullable NodeCall nextCall() {
-        List<PendingRequest> requests = new ArrayList<>(Math.min(queuedRenewals.size() + queuedRequests.size(), MAX_BATCH_SIZE));
+        List<PendingRequest> requests =
+                new ArrayList<>(Math.min(queuedRenewals.size() + queuedRequests.size(), MAX_BATCH_SIZE));
         PendingRequest first = nextQueue().remove();
         requests.add(first);
         if (first.request instanceof Request.OnLock) {
@@ -467,7 +473,8 @@ final class RedisLockNode implements LockNode {
     }
 
     private void onCommandReply(Object answer) {
-        reconnectBackoffNanos = MIN_RECONNECT_BACKOFF_NANOS; // Reset only now: a node may accept connections but never reply.
+        reconnectBackoffNanos =
+                MIN_RECONNECT_BACKOFF_NANOS; // Reset only now: a node may accept connections but never reply.
         failureCause = Optional.empty();
         NodeCall call = callsInFlight.peek();
         if (call == null) {
@@ -506,7 +513,8 @@ final class RedisLockNode implements LockNode {
         if (set.external() && call.hasLockRequests() && call.marker != null && answer instanceof List<?> vote) {
             // The vote belongs to the call's marker, because lock requests take effect only if the server has the
             // marker that they carry.
-            Members members = Replies.parseMembers(Replies.stringAt(vote, 0), set.nodes().size());
+            Members members =
+                    Replies.parseMembers(Replies.stringAt(vote, 0), set.nodes().size());
             voter = Optional.of(new Voter(nodeIndex, call.marker.generation(), members));
             answers = (List<?>) vote.get(1);
         } else if (set.external() && call.hasLockRequests() && !(answer instanceof JedisDataException)) {
@@ -517,7 +525,8 @@ final class RedisLockNode implements LockNode {
         // Parse the whole reply before completing any request, because a call with a malformed reply counts as
         // unanswered.
         boolean isInQuarantine = call.hasLockRequests() && call.marker != null && call.marker.isForQuarantine();
-        List<Reply> replies = Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adoptMarker);
+        List<Reply> replies =
+                Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adoptMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
             // Send renewals to a quarantined node only if it has no marker at all. A renewal raises the node's greatest
@@ -559,7 +568,9 @@ final class RedisLockNode implements LockNode {
      * Returns the reply for requests that carried an outdated marker.
      */
     private Reply adoptMarker(String text) {
-        marker = text.isEmpty() ? null : handshake.validateMarker(AdmissionMarker.parse(text)).orElse(null);
+        marker = text.isEmpty()
+                ? null
+                : handshake.validateMarker(AdmissionMarker.parse(text)).orElse(null);
         return new Reply.NoVote(marker == null ? Handshake.QUARANTINED_MESSAGE : "it can vote again; retry");
     }
 
@@ -601,7 +612,8 @@ final class RedisLockNode implements LockNode {
         boolean isConnected = connection != null;
         Failure failure = isConnected ? Failures.RESPONSE_TIMED_OUT : notConnectedFailure();
         forEachPending(pendingRequest -> {
-            if (pendingRequest.age.elapsedNanos(now) >= timeouts.requestTimeoutNanos(pendingRequest.request, isConnected)) {
+            if (pendingRequest.age.elapsedNanos(now)
+                    >= timeouts.requestTimeoutNanos(pendingRequest.request, isConnected)) {
                 completeRequest(pendingRequest, failure);
             }
         });

@@ -47,9 +47,10 @@ final class Replies {
     static List<Reply> parseCallReply(List<Request> requests, Object rawReply, Function<String, Reply> onMarker) {
         // The script returns one result per request, or a single result for all of them. The latter is an error, a
         // marker mismatch, or the reply to a request about the node itself.
-        List<?> rawReplies = rawReply instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
-                ? each
-                : Collections.nCopies(requests.size(), rawReply);
+        List<?> rawReplies =
+                rawReply instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
+                        ? each
+                        : Collections.nCopies(requests.size(), rawReply);
         if (rawReplies.size() != requests.size()) {
             throw new IllegalArgumentException(rawReplies.size() + " answers to " + requests.size() + " requests");
         }
@@ -104,14 +105,17 @@ final class Replies {
         }
         return switch (kind) {
             case "GRANTED" ->
-                new Reply.Granted(parseNumber(rawReply, 1), stringAt(rawReply, 2).equals("1"));
+                new Reply.Granted(
+                        parseNumber(rawReply, 1), stringAt(rawReply, 2).equals("1"));
             case "HELD" -> new Reply.Held(parseLockRecord(rawReply), parseNumber(rawReply, 4));
-            case "OBSERVED" -> new Reply.Observed(parseLockRecord(rawReply), parseNumber(rawReply, 4), (int) parseNumber(rawReply, 5));
+            case "OBSERVED" ->
+                new Reply.Observed(parseLockRecord(rawReply), parseNumber(rawReply, 4), (int) parseNumber(rawReply, 5));
             case "LISTED" -> parseRoster(rawReply);
             case "STALE" -> new Reply.Stale();
             case "GONE" -> new Reply.Gone();
             case "OVERTAKEN" -> new Reply.Overtaken(parseNumber(rawReply, 1));
-            case "ADMITTED" -> new Reply.Admitted(stringAt(rawReply, 1), stringAt(rawReply, 2), parseNumber(rawReply, 3));
+            case "ADMITTED" ->
+                new Reply.Admitted(stringAt(rawReply, 1), stringAt(rawReply, 2), parseNumber(rawReply, 3));
             case "FORGOTTEN" ->
                 new Reply.Forgotten(
                         stringAt(rawReply, 1),
@@ -152,7 +156,8 @@ final class Replies {
         if (status instanceof Reply.NoVote) {
             return Sight.refused(run, status);
         }
-        Set<Integer> inUse = splitAtCommas(stringAt(rawReply, 2)).map(Integer::valueOf).collect(Collectors.toSet());
+        Set<Integer> inUse =
+                splitAtCommas(stringAt(rawReply, 2)).map(Integer::valueOf).collect(Collectors.toSet());
         Set<String> signed = splitAtCommas(stringAt(rawReply, 3)).collect(Collectors.toSet());
         return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, signed);
     }

@@ -89,7 +89,9 @@ final class Scripts {
      */
     private CommandArguments startScriptCall(Script script, boolean sendSource, int keys) {
         if (set.functions()) {
-            return new CommandArguments(Command.FCALL).add(Functions.functionName(script)).add(keys);
+            return new CommandArguments(Command.FCALL)
+                    .add(Functions.functionName(script))
+                    .add(keys);
         }
         byte[] text = set.external() ? ExternalNodeScript.SOURCE : script.source;
         byte[] sha = set.external() ? ExternalNodeScript.SHA : script.sha;
@@ -106,11 +108,15 @@ final class Scripts {
     CommandArguments encodeNodeRequest(Request request, boolean sendSource) {
         return switch (request) {
             case Request.Status(var nonce) ->
-                appendStepIfExternal(Script.STATUS, encodeNodeRequest(Script.STATUS, sendSource).add(nonce));
+                appendStepIfExternal(
+                        Script.STATUS,
+                        encodeNodeRequest(Script.STATUS, sendSource).add(nonce));
             case Request.Readmit(var generation, var maxToken) ->
                 appendStepIfExternal(
                         Script.READMIT,
-                        encodeNodeRequest(Script.READMIT, sendSource).add(generation).add(maxToken));
+                        encodeNodeRequest(Script.READMIT, sendSource)
+                                .add(generation)
+                                .add(maxToken));
             case Request.Admit admit -> appendStepIfExternal(Script.ADMIT, encodeAdmission(admit, sendSource));
             case Request.OnLock _ -> throw new IllegalArgumentException("not on the node itself: " + request);
         };
@@ -147,7 +153,10 @@ final class Scripts {
                         .add(toText(member))
                         .add("enter");
             case Change.Admit(var admit, var expected, var inherited) ->
-                encodeAdmission(admit, sendSource).add(toText(expected)).add(toText(inherited)).add("admit");
+                encodeAdmission(admit, sendSource)
+                        .add(toText(expected))
+                        .add(toText(inherited))
+                        .add("admit");
             case Change.Expel(var generation) ->
                 encodeNodeRequest(Script.STATUS, sendSource).add(generation).add("expel");
         };
@@ -162,7 +171,11 @@ final class Scripts {
     }
 
     private CommandArguments encodeNodeRequest(Script script, boolean sendSource) {
-        return startScriptCall(script, sendSource, 3).add(admissionMarkerKey).add(maxTokenKey).add(quarantineNonceKey).add(nodeId);
+        return startScriptCall(script, sendSource, 3)
+                .add(admissionMarkerKey)
+                .add(maxTokenKey)
+                .add(quarantineNonceKey)
+                .add(nodeId);
     }
 
     /**
@@ -196,7 +209,11 @@ final class Scripts {
      *
      * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #reduceForFullNode(Request)}
      */
-    CommandArguments encodeLockRequests(List<Request.OnLock> requests, AdmissionMarker marker, boolean sendSource, Functions.MemoryMode memoryMode) {
+    CommandArguments encodeLockRequests(
+            List<Request.OnLock> requests,
+            AdmissionMarker marker,
+            boolean sendSource,
+            Functions.MemoryMode memoryMode) {
         int keys = 2;
         for (Request.OnLock request : requests) {
             keys += usesWaitQueue(request) ? 2 : 1;
@@ -206,7 +223,8 @@ final class Scripts {
                         .add(Functions.lockFunctionName(memoryMode))
                         .add(keys)
                 : startScriptCall(Script.LOCK, sendSource, keys);
-        command.add(marker.isForQuarantine() ? quarantineNonceKey : admissionMarkerKey).add(maxTokenKey);
+        command.add(marker.isForQuarantine() ? quarantineNonceKey : admissionMarkerKey)
+                .add(maxTokenKey);
         for (Request.OnLock request : requests) {
             command.add(nodeKeys.entryKey(request.lock()));
             if (usesWaitQueue(request)) {

@@ -122,7 +122,8 @@ public final class SharedNodes {
         record Failed<T>(String reason) implements Outcome<T> {}
     }
 
-    static <T> List<Outcome<T>> callEachNode(NodeSet set, Optional<NodeResolver> resolver, NodeCalls.NodeOperation<T> work) {
+    static <T> List<Outcome<T>> callEachNode(
+            NodeSet set, Optional<NodeResolver> resolver, NodeCalls.NodeOperation<T> work) {
         return NodeCalls.callEachNode(
                 set,
                 resolver,
@@ -156,8 +157,8 @@ public final class SharedNodes {
             NodeSet set = new NodeSet(
                     nodes.name(), uid, nodes.nodes(), nodes.maxLease(), nodes.durable(), true, nodes.security());
             Handshake handshake = new Handshake(set, node);
-            List<?> answer =
-                    handshake.sendNodeRequest(connection, NodeSetAdmin.admitRequest(set, handshake.checkAndReadStatus(connection), floor));
+            List<?> answer = handshake.sendNodeRequest(
+                    connection, NodeSetAdmin.admitRequest(set, handshake.checkAndReadStatus(connection), floor));
             if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }
@@ -185,7 +186,8 @@ public final class SharedNodes {
         return callEachNode(nodes, resolver, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, node, connection);
-            Functions.loadMissingLibraries(connection, libraries); // Last, because this fails on a node that is out of memory.
+            Functions.loadMissingLibraries(
+                    connection, libraries); // Last, because this fails on a node that is out of memory.
             return removed;
         });
     }
@@ -255,8 +257,8 @@ public final class SharedNodes {
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH_SIZE) {
                 List<String> some = all.subList(from, Math.min(from + BATCH_SIZE, all.size()));
-                some.forEach(uid ->
-                        connection.write(command(Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MARKER_READ_END_OFFSET)));
+                some.forEach(uid -> connection.write(command(
+                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MARKER_READ_END_OFFSET)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker
@@ -292,7 +294,8 @@ public final class SharedNodes {
             List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
             Instant own = sent.plus(Duration.between(sent, wallClock.get()).dividedBy(2));
             long micros = Long.parseLong(Replies.stringAt(time, 1));
-            return Duration.between(own, Instant.ofEpochSecond(Long.parseLong(Replies.stringAt(time, 0)), micros * 1000));
+            return Duration.between(
+                    own, Instant.ofEpochSecond(Long.parseLong(Replies.stringAt(time, 0)), micros * 1000));
         });
     }
 
@@ -313,8 +316,8 @@ public final class SharedNodes {
         return callEachNode(
                 nodes,
                 resolver,
-                (_, connection) ->
-                        Integer.parseInt(Handshake.parseInfo(connection.info()).getOrDefault("connected_clients", "0")));
+                (_, connection) -> Integer.parseInt(
+                        Handshake.parseInfo(connection.info()).getOrDefault("connected_clients", "0")));
     }
 
     /**
@@ -329,7 +332,12 @@ public final class SharedNodes {
             String cursor = "0";
             do {
                 List<?> step = (List<?>) connection.call(command(
-                        Command.SCAN, cursor, "MATCH", new NodeKeys(uid).allKeysGlob(), "COUNT", Integer.toString(BATCH_SIZE)));
+                        Command.SCAN,
+                        cursor,
+                        "MATCH",
+                        new NodeKeys(uid).allKeysGlob(),
+                        "COUNT",
+                        Integer.toString(BATCH_SIZE)));
                 cursor = Replies.stringAt(step, 0);
                 List<?> keys = (List<?>) step.get(1);
                 if (!keys.isEmpty()) {

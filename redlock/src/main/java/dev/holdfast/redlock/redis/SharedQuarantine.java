@@ -88,8 +88,9 @@ public final class SharedQuarantine implements AutoCloseable {
         this.nodes = nodes;
         this.onClockRecoveries = onClockRecoveries;
         this.sharedNodes = new SharedNodes(nodes, resolver);
-        this.nodeConnections =
-                IntStream.range(0, nodes.nodes().size()).mapToObj(SharedConnection::new).toList();
+        this.nodeConnections = IntStream.range(0, nodes.nodes().size())
+                .mapToObj(SharedConnection::new)
+                .toList();
     }
 
     /**
@@ -113,7 +114,8 @@ public final class SharedQuarantine implements AutoCloseable {
         closeEnginesExcept(uids);
         Map<String, Instant> expected = new HashMap<>();
         for (String uid : uids) {
-            enginesByUid.computeIfAbsent(uid, _ -> startEngine(uid, early.apply(uid)))
+            enginesByUid
+                    .computeIfAbsent(uid, _ -> startEngine(uid, early.apply(uid)))
                     .quorumExpectedAt()
                     .ifPresent(at -> expected.put(uid, at));
         }
@@ -158,7 +160,8 @@ public final class SharedQuarantine implements AutoCloseable {
                     .start();
         }
         List<LockNode> members = nodeConnections.stream()
-                .<LockNode>map(sharedConnection -> new SharedLockNode(sharedConnection, new Scripts(set, sharedConnection.nodeIndex)))
+                .<LockNode>map(sharedConnection ->
+                        new SharedLockNode(sharedConnection, new Scripts(set, sharedConnection.nodeIndex)))
                 .toList();
         Redlock engine = new Redlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE);
         early.ifPresent(engine::admitEarly);
@@ -220,7 +223,8 @@ public final class SharedQuarantine implements AutoCloseable {
             if (!isWatching) {
                 return new Reply.Unreachable("closed");
             }
-            if (!connectFailureReason.isEmpty() && environment.now().mostSince(connectFailedAt) < RECONNECT_BACKOFF_NANOS) {
+            if (!connectFailureReason.isEmpty()
+                    && environment.now().mostSince(connectFailedAt) < RECONNECT_BACKOFF_NANOS) {
                 return new Reply.Unreachable(connectFailureReason);
             }
             Object answer;

@@ -39,12 +39,13 @@ class ReleasedTermNoteTest {
     /** The time limits how long the hand-over waits for a worker that is still stopping. */
     @Test
     void noteOfAHandOverSaysWhenItBegan() throws IOException {
-        Term.SavedState savedState =
-                Term.SavedState.parse(new ReleasedLeases("eaf571bc").note("workers")).orElseThrow();
+        Term.SavedState savedState = Term.SavedState.parse(new ReleasedLeases("eaf571bc").note("workers"))
+                .orElseThrow();
 
         assertThat(savedState.endReason()).map(Enum::name).hasValue("RESIGNED");
         assertThat(savedState.successor()).isEmpty();
-        assertThat(savedState.handOverStartedAt()).hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
+        assertThat(savedState.handOverStartedAt())
+                .hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
     }
 
     @Test
@@ -55,7 +56,8 @@ class ReleasedTermNoteTest {
 
         assertThat(held.handOverStartedAt()).isEmpty();
         assertThat(held.workerReservedAt()).hasValue(new Tick(771_641_329_241L, 771_641_329_711L, 771_342_096_924L));
-        assertThat(leaving.handOverStartedAt()).hasValue(new Tick(772_962_087_853L, 772_962_088_175L, 772_662_855_119L));
+        assertThat(leaving.handOverStartedAt())
+                .hasValue(new Tick(772_962_087_853L, 772_962_088_175L, 772_662_855_119L));
         assertThat(leaving.workerReservedAt()).hasValue(new Tick(772_942_857_981L, 772_942_858_027L, 772_643_625_094L));
     }
 }

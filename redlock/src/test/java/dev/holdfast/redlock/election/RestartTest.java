@@ -282,7 +282,9 @@ class RestartTest {
         assertThat(view.term().successor()).isEqualTo("pod-b");
         assertThat(view.term().remainingHandOverTime(Term.DEFAULT_HAND_OVER_TIMEOUT, afterBeginning))
                 .isLessThan(Duration.ofSeconds(30));
-        assertThat(view.term().remainingWorkerReservation(afterBeginning)).isPositive().isLessThan(LOCK.leaseDuration());
+        assertThat(view.term().remainingWorkerReservation(afterBeginning))
+                .isPositive()
+                .isLessThan(LOCK.leaseDuration());
         assertThat(view.prolong()).isGreaterThan(promised);
     }
 

@@ -31,7 +31,8 @@ class RosterEntryTest {
     }
 
     private static RosterEntry entry(String pod, long since, long sequence, MemberState memberState) {
-        return new RosterEntry(pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
+        return new RosterEntry(
+                pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
     }
 
     /** Other versions read this text. */
@@ -107,8 +108,8 @@ class RosterEntryTest {
                 .getFirst();
 
         assertThat(lost)
-                .isEqualTo(
-                        new RosterEntry("a", "m", 1, 1, 64, MemberState.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
+                .isEqualTo(new RosterEntry(
+                        "a", "m", 1, 1, 64, MemberState.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
     }
 
     @Test

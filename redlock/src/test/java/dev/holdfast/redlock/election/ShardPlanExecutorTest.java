@@ -39,7 +39,8 @@ class ShardPlanExecutorTest {
         assertThat(moves.awaitedShardMask()).isEqualTo(0b1111_1111);
 
         nodes.advance(LINGER.multipliedBy(2));
-        moves.applyPlan(own, List.of(owner, member("b", 2, 0), member("c", 3, 0)), false, process.now(), LINGER.toNanos());
+        moves.applyPlan(
+                own, List.of(owner, member("b", 2, 0), member("c", 3, 0)), false, process.now(), LINGER.toNanos());
 
         assertThat(moves.awaitedShardMask()).isEqualTo(0b0000_1111);
     }

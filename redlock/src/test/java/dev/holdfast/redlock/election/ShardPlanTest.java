@@ -114,7 +114,8 @@ class ShardPlanTest {
     /** Each shard that moves is still with its owner, or on its way, or has arrived. At last all have arrived. */
     @Test
     void planStaysTheSameWhileItIsCarriedOut() {
-        for (Function<ShardPlan, List<String>> rule : List.<Function<ShardPlan, List<String>>>of(ShardPlan::assignUnowned, ShardPlan::rebalance)) {
+        for (Function<ShardPlan, List<String>> rule :
+                List.<Function<ShardPlan, List<String>>>of(ShardPlan::assignUnowned, ShardPlan::rebalance)) {
             forAll(false, any -> {
                 List<String> planned = rule.apply(any.plan());
                 List<String> halfWay = any.shards()
@@ -181,8 +182,8 @@ class ShardPlanTest {
                 boolean hasOther = any.members.stream()
                         .anyMatch(member -> !member.kubernetesNode().equals(machine));
                 assertThat(List.of(first.get(shard), second.get(shard)))
-                        .filteredOn(pod ->
-                                any.isMember(pod) && !any.member(pod).kubernetesNode().equals(machine))
+                        .filteredOn(pod -> any.isMember(pod)
+                                && !any.member(pod).kubernetesNode().equals(machine))
                         .hasSize(hasOther ? 1 : 0);
             });
         });

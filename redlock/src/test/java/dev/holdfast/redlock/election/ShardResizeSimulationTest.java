@@ -88,7 +88,10 @@ class ShardResizeSimulationTest {
 
     private static VirtualOperator start(ShardSimulation run, int shards) {
         List.of("a", "b", "c")
-                .forEach(name -> run.start(name, shards, run.nodes.random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS));
+                .forEach(name -> run.start(
+                        name,
+                        shards,
+                        run.nodes.random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS));
         run.awaitBalanced(ofSeconds(30));
         return new VirtualOperator(run, shards);
     }
@@ -97,6 +100,7 @@ class ShardResizeSimulationTest {
         run.await(
                 "all pods share the new number",
                 atMost,
-                () -> run.isBalanced() && run.running().stream().allMatch(pod -> pod.shardCount() == operator.desiredShards));
+                () -> run.isBalanced()
+                        && run.running().stream().allMatch(pod -> pod.shardCount() == operator.desiredShards));
     }
 }

@@ -33,7 +33,13 @@ class ShardScenesTest {
     private final Map<String, DoubleSummaryStatistics> figures = new LinkedHashMap<>();
 
     /** Each run begins with pods that share evenly, and ends when nothing has moved for a while. */
-    private void play(String title, int seeds, int pods, int count, NotificationMode notificationMode, Consumer<ShardSimulation> scene) {
+    private void play(
+            String title,
+            int seeds,
+            int pods,
+            int count,
+            NotificationMode notificationMode,
+            Consumer<ShardSimulation> scene) {
         for (int seed = 1; seed <= seeds; seed++) {
             ShardSimulation run = new ShardSimulation(seed);
             for (int pod = 0; pod < pods; pod++) {
@@ -271,7 +277,8 @@ class ShardScenesTest {
     void podsWithAnotherCountWaitUntilTheLastOldOneHasEnded() {
         play("16 beside 32", SEEDS, 3, 16, NotificationMode.POLLS, run -> {
             List<VirtualPod> old = run.running();
-            List<VirtualPod> next = List.of(run.start("a", 32, NotificationMode.POLLS), run.start("b", 32, NotificationMode.POLLS));
+            List<VirtualPod> next =
+                    List.of(run.start("a", 32, NotificationMode.POLLS), run.start("b", 32, NotificationMode.POLLS));
             old.get(0).stop();
             old.get(1).stop();
             run.nodes.advance(ofSeconds(60));

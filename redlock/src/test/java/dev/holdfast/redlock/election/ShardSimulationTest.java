@@ -82,7 +82,8 @@ class ShardSimulationTest {
     @Test
     void shardsStayWithTheirOwnersThroughTheQuarantineOfAllNodes() {
         ShardSimulation run = new ShardSimulation(1);
-        List<VirtualPod> pods = List.of(run.start("a", 16, NotificationMode.FOLLOWS), run.start("b", 16, NotificationMode.POLLS));
+        List<VirtualPod> pods =
+                List.of(run.start("a", 16, NotificationMode.FOLLOWS), run.start("b", 16, NotificationMode.POLLS));
         run.awaitBalanced(RECOVERY);
         run.resetMeasurements();
 
@@ -326,7 +327,8 @@ class ShardSimulationTest {
 
         private void start(String name) {
             int shards = hasTwoCounts && random.nextBoolean() ? 2 * count : count;
-            NotificationMode notificationMode = random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS;
+            NotificationMode notificationMode =
+                    random.nextBoolean() ? NotificationMode.FOLLOWS : NotificationMode.POLLS;
             run.start(new ShardMembership.LocalPod(name, "m" + random.nextInt(3), shards), notificationMode);
         }
 
@@ -371,7 +373,8 @@ class ShardSimulationTest {
         }
 
         private void forAWhile(Consumer<Boolean> fault) {
-            long lasts = run.randomMillis(0, random.nextBoolean() ? 5000 : 40_000).toNanos();
+            long lasts =
+                    run.randomMillis(0, random.nextBoolean() ? 5000 : 40_000).toNanos();
             lastEnd = Math.max(lastEnd, run.nodes.now() + lasts);
             log("for " + lasts / 1_000_000 + " ms");
             fault.accept(true);

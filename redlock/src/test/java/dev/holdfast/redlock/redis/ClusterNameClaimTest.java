@@ -65,7 +65,8 @@ class ClusterNameClaimTest {
                     .anyMatch(ClusterNameClaim::ownsName)
                     .allMatch(claim -> claim.identity().equals(winner)
                             ? claim.ownsName()
-                            : !claim.ownsName() && claim.rivalIdentity().orElse("").equals(winner));
+                            : !claim.ownsName()
+                                    && claim.rivalIdentity().orElse("").equals(winner));
         }
     }
 
@@ -89,7 +90,8 @@ class ClusterNameClaimTest {
 
         assertThat(claim.mayOverwrite("b")).isFalse();
         assertThat(claim.rivalIdentity()).contains("b");
-        assertThat(claim.afterReading(List.of("a", "b", ClusterNameClaim.NO_IDENTITY), 3, "").mayOverwrite("b"))
+        assertThat(claim.afterReading(List.of("a", "b", ClusterNameClaim.NO_IDENTITY), 3, "")
+                        .mayOverwrite("b"))
                 .isTrue();
     }
 }

@@ -137,9 +137,11 @@ class ClustersOnRedisTest {
     void lockGoesToTheNamedClusterAlthoughAPodOfTheOwnWaitsLonger() throws Exception {
         NodeSetAdmin.create(fra);
         Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, AWAIT_TIMEOUT));
-        CompletableFuture<Acquisition> near = AsyncAcquire.acquireAsync(servers.client(fra, "payments-1"), LOCK, AWAIT_TIMEOUT);
+        CompletableFuture<Acquisition> near =
+                AsyncAcquire.acquireAsync(servers.client(fra, "payments-1"), LOCK, AWAIT_TIMEOUT);
         awaitPlace("@payments-1.fra");
-        CompletableFuture<Acquisition> far = AsyncAcquire.acquireAsync(servers.client(dub, "payments-1"), LOCK, AWAIT_TIMEOUT);
+        CompletableFuture<Acquisition> far =
+                AsyncAcquire.acquireAsync(servers.client(dub, "payments-1"), LOCK, AWAIT_TIMEOUT);
         awaitPlace("@payments-1.dub");
 
         assertThat(held.release(".dub", Lease.Departure.IN_ORDER).get()).isTrue();
@@ -166,7 +168,8 @@ class ClustersOnRedisTest {
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> servers.server(0).command(places).equals(":3"));
             awaitPlace("@payments-0.dub");
-            servers.server(0).command("ZADD " + fra.keys().waitQueueKey("payments") + " 1 1000000000000000.p.1@expired.dub");
+            servers.server(0)
+                    .command("ZADD " + fra.keys().waitQueueKey("payments") + " 1 1000000000000000.p.1@expired.dub");
 
             LockCensus census = census();
 
@@ -174,7 +177,8 @@ class ClustersOnRedisTest {
             LockCensus.ShownLease shown = census.lease().orElseThrow();
             assertThat(shown.holder()).isEqualTo(new Holder("payments-0.fra", held.fencingToken()));
             assertThat(shown.length()).isEqualTo(LEASE);
-            await().atMost(AWAIT_TIMEOUT).until(() -> census().lease().orElseThrow().operation() > shown.operation());
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> census().lease().orElseThrow().operation() > shown.operation());
         }
     }
 

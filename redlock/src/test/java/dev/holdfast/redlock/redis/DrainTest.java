@@ -57,7 +57,8 @@ class DrainTest {
         assertThat(leftOf("pod")).hasSizeGreaterThanOrEqualTo(2);
 
         CompletableFuture<Void> drained = redlock.drain();
-        assertThat(get(acquireAsync(redlock, Lock.named("reports", LEASE), LEASE))).isInstanceOf(Acquisition.Cancelled.class);
+        assertThat(get(acquireAsync(redlock, Lock.named("reports", LEASE), LEASE)))
+                .isInstanceOf(Acquisition.Cancelled.class);
         assertThat(drained).isNotDone();
         assertThat(lease.isHeld()).isTrue();
         lease.release();

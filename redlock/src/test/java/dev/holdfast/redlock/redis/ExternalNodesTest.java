@@ -161,7 +161,8 @@ class ExternalNodesTest {
     @Test
     void oneLookNoticesABalancerThatTakesTurns() throws Exception {
         try (ExternalServers servers = new ExternalServers(1, LEASE);
-                ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(servers.set(), 0, new SystemEnvironment())) {
+                ExternalNodeProbe externalNodeProbe =
+                        new ExternalNodeProbe(servers.set(), 0, new SystemEnvironment())) {
             servers.address(0)
                     .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
 

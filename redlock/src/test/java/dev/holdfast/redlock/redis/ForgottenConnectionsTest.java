@@ -53,7 +53,8 @@ class ForgottenConnectionsTest {
     }
 
     private static Reply poll(ExternalNodeProbe externalNodeProbe, boolean connects) {
-        return externalNodeProbe.probe(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
+        return externalNodeProbe
+                .probe(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
                 .status();
     }
 

@@ -112,7 +112,10 @@ class LockCensusTest {
                     .toList();
 
             LockCensus census = LockCensus.of(
-                    bars.stream().map(by -> new StoredLockState("", List.of(), by, NOW)).toList(), quorum);
+                    bars.stream()
+                            .map(by -> new StoredLockState("", List.of(), by, NOW))
+                            .toList(),
+                    quorum);
 
             assertThat(census.pausing().contains("fra")).isEqualTo(fra >= quorum);
             assertThat(census.pausing().contains("dub")).isEqualTo(dub >= quorum);
@@ -135,7 +138,8 @@ class LockCensusTest {
     void garbageOnAMinorityChangesNoLeaseAndOnAllNodesGivesNoBadName() {
         StoredLockState good = held("p.1@a.fra", 7, 3);
         for (int i = 0; i < CASES; i++) {
-            StoredLockState bad = new StoredLockState(damaged(good.entry()), List.of(damaged(NOW + "000.p.1@b.dub")), Set.of(), NOW);
+            StoredLockState bad =
+                    new StoredLockState(damaged(good.entry()), List.of(damaged(NOW + "000.p.1@b.dub")), Set.of(), NOW);
 
             assertThat(LockCensus.of(List.of(bad, good, good), 2).lease().map(ShownLease::holder))
                     .as("%s", bad)

@@ -111,7 +111,8 @@ class LockEntriesTest {
                     .isTrue();
 
             // Like a server that has restarted with old data, and one that is down.
-            cluster.server(0).command("SET " + set.keys().admissionMarkerKey() + " \"" + set.nodeId(0) + " 0123 g 1 3000 0\"");
+            cluster.server(0)
+                    .command("SET " + set.keys().admissionMarkerKey() + " \"" + set.nodeId(0) + " 0123 g 1 3000 0\"");
             cluster.server(1).kill();
 
             LockEntries later = read(set, "pay", 2);

@@ -192,8 +192,8 @@ class NamespacesTest {
                         assertThat(get(acquireAsync(other, Lock.named("new-" + i, SharedRedis.LEASE), Duration.ZERO)))
                                 .isInstanceOfSatisfying(
                                         NoQuorum.class,
-                                        refused ->
-                                                assertThat(refused.toString()).contains(Failures.OUT_OF_MEMORY_MESSAGE));
+                                        refused -> assertThat(refused.toString())
+                                                .contains(Failures.OUT_OF_MEMORY_MESSAGE));
                         Thread.sleep(SharedRedis.LEASE.toMillis() / 2);
                     }
                     assertThat(other.nodeStatus()).extracting(NodeStatus::state).containsExactly(State.VOTING);

@@ -135,7 +135,8 @@ class NotificationsTest {
 
             cluster.server(0).command("PUBLISH " + set.keys().entryKey("a") + " " + message);
             await().atMost(PATIENCE).until(() -> pollRequests.get() == 2);
-            cluster.server(0).command("PUBLISH " + set.keys().entryKey("a") + " '0000000000000007 b@pod 1 2000 0 b@pod'");
+            cluster.server(0)
+                    .command("PUBLISH " + set.keys().entryKey("a") + " '0000000000000007 b@pod 1 2000 0 b@pod'");
 
             assertThat(changes.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS))
                     .isEqualTo(new Reply.Observed(new LockRecord("b@pod", 1, 2000), 7, 0));

@@ -289,8 +289,8 @@ class ReleasedNodeDataTest {
         List<Reply.Observed> entries = Files.readAllLines(data.file("keys.txt")).stream()
                 .filter(line -> line.contains(":lock:"))
                 .map(line -> line.substring(line.lastIndexOf(" | ") + 3).getBytes(StandardCharsets.UTF_8))
-                .map(entry ->
-                        Replies.parseNotification(List.of(new byte[0], new byte[0], entry)).orElseThrow())
+                .map(entry -> Replies.parseNotification(List.of(new byte[0], new byte[0], entry))
+                        .orElseThrow())
                 .toList();
 
         assertThat(entries).containsExactlyElementsOf(data.entries());

@@ -16,7 +16,8 @@ class ReplyLimitingInputStreamTest {
     private static final int MIB = 1 << 20;
 
     private static String read(String sent, int pieces) throws IOException {
-        ReplyLimitingInputStream replies = new ReplyLimitingInputStream(new ByteArrayInputStream(sent.getBytes(US_ASCII)));
+        ReplyLimitingInputStream replies =
+                new ReplyLimitingInputStream(new ByteArrayInputStream(sent.getBytes(US_ASCII)));
         ByteArrayOutputStream read = new ByteArrayOutputStream();
         byte[] buffer = new byte[pieces];
         for (int count = replies.read(buffer, 0, pieces); count > 0; count = replies.read(buffer, 0, pieces)) {

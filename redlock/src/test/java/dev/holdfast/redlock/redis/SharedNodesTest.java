@@ -91,7 +91,8 @@ class SharedNodesTest {
             redis.servers.getFirst().restart();
 
             try (Redlock client = redis.set("a").open("pod")) {
-                assertThat(acquired(acquireAsync(client, LOCK, PATIENCE)).isHeld()).isTrue();
+                assertThat(acquired(acquireAsync(client, LOCK, PATIENCE)).isHeld())
+                        .isTrue();
             }
         }
     }

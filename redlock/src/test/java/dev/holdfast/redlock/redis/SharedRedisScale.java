@@ -128,8 +128,9 @@ class SharedRedisScale {
                 List<Lock> locks = IntStream.range(0, LOCKS_EACH)
                         .mapToObj(i -> Lock.named("lock-" + i, LEASE))
                         .toList();
-                List<CompletableFuture<Acquisition>> asked =
-                        locks.stream().map(lock -> acquireAsync(first, lock, PATIENCE)).toList();
+                List<CompletableFuture<Acquisition>> asked = locks.stream()
+                        .map(lock -> acquireAsync(first, lock, PATIENCE))
+                        .toList();
                 for (CompletableFuture<Acquisition> each : asked) {
                     acquired(each);
                 }

@@ -52,7 +52,8 @@ class StaleAddressTest {
             switch (fault) {
                 case "closes" -> mesh.rewriteResponses(_ -> new byte[0]);
                 case "hangs" -> mesh.dropAllData();
-                default -> mesh.rewriteResponses(_ -> "HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                default ->
+                    mesh.rewriteResponses(_ -> "HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
             }
 
             assertThat(info(mesh, usesTls ? trusting(tls) : Security.none())).contains("redis_version");

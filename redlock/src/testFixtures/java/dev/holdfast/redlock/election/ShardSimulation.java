@@ -95,7 +95,8 @@ final class ShardSimulation {
                 .orElse(0);
         List<VirtualPod> sharing =
                 running().stream().filter(pod -> pod.shardCount() == count).toList();
-        IntSummaryStatistics loads = sharing.stream().mapToInt(VirtualPod::heldShardCount).summaryStatistics();
+        IntSummaryStatistics loads =
+                sharing.stream().mapToInt(VirtualPod::heldShardCount).summaryStatistics();
         return count > 0 && loads.getSum() == count && loads.getMax() - loads.getMin() <= 1;
     }
 
@@ -119,7 +120,8 @@ final class ShardSimulation {
         check(pod.wantsMore, pod, shard, "although it wants no more");
         for (VirtualPod other : pods) {
             boolean works = other.workers.stream()
-                    .anyMatch(worker -> worker.shardCount != 0 && worker.shardCount != pod.shardCount() && worker.mayWork());
+                    .anyMatch(worker ->
+                            worker.shardCount != 0 && worker.shardCount != pod.shardCount() && worker.mayWork());
             check(!works, pod, shard, "beside work under another count in " + other.localPod.pod());
             if (other != pod && shard < other.workers.size()) {
                 check(!other.workers.get(shard).mayWork(), pod, shard, "beside another owner");

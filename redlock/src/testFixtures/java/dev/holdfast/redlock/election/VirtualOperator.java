@@ -63,14 +63,16 @@ final class VirtualOperator {
             pauser = simulation.nodes.new Pauser(VirtualPod.LOCK);
             secondsWritingMarkers = 0;
         }
-        simulation.nodes.schedule((dies ? simulation.randomMillis(1000, 30_000) : Duration.ofSeconds(1)).toNanos(), this::reconcile);
+        simulation.nodes.schedule(
+                (dies ? simulation.randomMillis(1000, 30_000) : Duration.ofSeconds(1)).toNanos(), this::reconcile);
     }
 
     private Optional<Step> step() {
         int next = desiredShards == stored.shards ? 0 : desiredShards;
         boolean pauses = next > 0
                 && simulation.running().stream()
-                        .allMatch(pod -> podsWithoutUpdates.contains(pod) || (configByPod.containsKey(pod) && configByPod.get(pod).next == next));
+                        .allMatch(pod -> podsWithoutUpdates.contains(pod)
+                                || (configByPod.containsKey(pod) && configByPod.get(pod).next == next));
         if (stored.next != next || stored.suspend != pauses) {
             stored = new Configuration(stored.version + 1, stored.shards, next, pauses);
             return Optional.of(pauses ? Step.PAUSE : Step.ANNOUNCE);
@@ -95,7 +97,9 @@ final class VirtualOperator {
     private void deliver() {
         Configuration now = stored;
         for (VirtualPod pod : simulation.running()) {
-            if (!podsWithOldSidecar.contains(pod) && !podsWithoutUpdates.contains(pod) && simulation.nodes.random.nextBoolean()) {
+            if (!podsWithOldSidecar.contains(pod)
+                    && !podsWithoutUpdates.contains(pod)
+                    && simulation.nodes.random.nextBoolean()) {
                 pod.process.run(() -> {
                     if (!now.equals(configByPod.put(pod, now))) {
                         pod.shards.resize(now.shards);

@@ -123,7 +123,8 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         onChange(connection);
         if (openConnections.size() > limits.maxConnections()) {
             // The list is never empty, because the new connection is not busy.
-            evictConnection(openConnections.values().stream().filter(it -> !it.isBusy()).toList());
+            evictConnection(
+                    openConnections.values().stream().filter(it -> !it.isBusy()).toList());
         }
     }
 
@@ -133,7 +134,8 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
             openConnections.remove(connection.http());
         } else if (!isRequestTimerRunning && connection.isSubjectToRequestTimeout()) {
             isRequestTimerRunning = true;
-            vertx.setPeriodic(limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
+            vertx.setPeriodic(
+                    limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
         if (updateBufferedBytes(connection) > 0 && totalBufferedBytes > limits.maxBufferedBytes() && !isEvicting) {
@@ -159,16 +161,22 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     private long updateBufferedBytes(C connection) {
         long bytes = connection.isClosed() ? 0 : connection.bufferedBytes();
         if (bytes > 0 || !bufferedBytesByConnection.isEmpty()) {
-            @Nullable Long before = bytes > 0 ? bufferedBytesByConnection.put(connection, bytes) : bufferedBytesByConnection.remove(connection);
+            @Nullable
+            Long before = bytes > 0
+                    ? bufferedBytesByConnection.put(connection, bytes)
+                    : bufferedBytesByConnection.remove(connection);
             totalBufferedBytes += bytes - (before == null ? 0 : before);
         }
         return bytes;
     }
 
     private void checkRequestTimeouts(long timer) {
-        List<C> unfinished =
-                openConnections.values().stream().filter(LimitedConnection::isSubjectToRequestTimeout).toList();
-        unfinished.stream().filter(it -> it.requestTimeoutCheckCount++ >= CHECKS_PER_TIMEOUT).forEach(this::closeOnTimeout);
+        List<C> unfinished = openConnections.values().stream()
+                .filter(LimitedConnection::isSubjectToRequestTimeout)
+                .toList();
+        unfinished.stream()
+                .filter(it -> it.requestTimeoutCheckCount++ >= CHECKS_PER_TIMEOUT)
+                .forEach(this::closeOnTimeout);
         if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
             isRequestTimerRunning = false;
             vertx.cancelTimer(timer);

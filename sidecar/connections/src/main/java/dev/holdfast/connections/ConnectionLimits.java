@@ -11,4 +11,5 @@ import java.time.Duration;
  * @param requestTimeout how long each phase may last in which a connection is
  *     {@linkplain LimitedConnection#isSubjectToRequestTimeout unfinished}
  */
-public record ConnectionLimits(int maxConnections, long maxBufferedBytes, Duration idleTimeout, Duration requestTimeout) {}
+public record ConnectionLimits(
+        int maxConnections, long maxBufferedBytes, Duration idleTimeout, Duration requestTimeout) {}

@@ -57,7 +57,12 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * @param allowsPipelining whether a request that arrives before the previous response waits in the kernel's buffer.
      *     Otherwise the connection is closed after that response
      */
-    public record DecoderLimits(int readBufferBytes, int maxRequestLineBytes, int maxHeaderBytes, int maxHeaderCount, boolean allowsPipelining) {}
+    public record DecoderLimits(
+            int readBufferBytes,
+            int maxRequestLineBytes,
+            int maxHeaderBytes,
+            int maxHeaderCount,
+            boolean allowsPipelining) {}
 
     protected LimitedConnection(HttpConnection http, DecoderLimits decoderLimits) {
         this.http = http;
@@ -87,8 +92,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     final void attach(Runnable observer) {
         onChange = observer;
         channel.config()
-                .setRecvByteBufAllocator(
-                        new FixedRecvByteBufAllocator(decoderLimits.readBufferBytes()).maxMessagesPerRead(MAX_READS_PER_WAKEUP));
+                .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(decoderLimits.readBufferBytes())
+                        .maxMessagesPerRead(MAX_READS_PER_WAKEUP));
         channel.pipeline().replace(HttpRequestDecoder.class, "httpDecoder", this);
         http.closeHandler(_ -> markClosed());
     }

@@ -27,7 +27,8 @@ final class TrainingRun implements AutoCloseable {
     private static final Duration LONG_LEASE_DURATION = Duration.ofSeconds(60);
 
     private static final String RESUMED_KEY_ACQUIRE_PATH = "/v1/locks/orders/keys/c/acquire";
-    private static final String RESUMED_KEY_REQUEST_BODY = "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
+    private static final String RESUMED_KEY_REQUEST_BODY =
+            "{\"leaseDuration\":\"60s\",\"wait\":\"5s\",\"requestId\":\"r\"}";
 
     private final Path directory;
     private final NodeSet nodeSet;
@@ -132,7 +133,9 @@ final class TrainingRun implements AutoCloseable {
 
     /** Releases the resumed leases, because the shutdown would otherwise wait for their granted validity to expire. */
     private void releaseResumedLeases(int port) throws Exception {
-        release(port, new JsonObject(post(port, RESUMED_KEY_ACQUIRE_PATH, RESUMED_KEY_REQUEST_BODY)).getString("leaseId"));
+        release(
+                port,
+                new JsonObject(post(port, RESUMED_KEY_ACQUIRE_PATH, RESUMED_KEY_REQUEST_BODY)).getString("leaseId"));
         long token = new JsonObject(get(port, "/v1/locks/shifts")).getLong("fencingToken");
         post(port, "/v1/locks/shifts/resign", "{\"fencingToken\":" + token + ",\"standDown\":\"1h\"}");
     }
@@ -172,7 +175,8 @@ final class TrainingRun implements AutoCloseable {
     private void exerciseWorkerProtocol(int port) throws IOException, InterruptedException {
         String path = "/v1/locks/payments";
         get(port, path + "?until=held&timeout=20s");
-        try (InputStream events = client.send(workerRequest(port, path + "/events").build(), BodyHandlers.ofInputStream())
+        try (InputStream events = client.send(
+                        workerRequest(port, path + "/events").build(), BodyHandlers.ofInputStream())
                 .body()) {
             events.skipNBytes(1);
             String token = String.valueOf(new JsonObject(send(workerRequest(port, path))).getLong("fencingToken"));

@@ -31,7 +31,8 @@ public final class ClusterIpConnector {
             NodeSet set, Path lockFolder, String pod, Environment environment, RedlockObserver observer) {
         Function<String, Optional<InetAddress>> clusterIpLookup =
                 set.external() ? _ -> Optional.empty() : host -> lookUpClusterIp(lockFolder, set.uid(), host);
-        return withClusterIpFallbacks(set).open(Optional.of(new NodeResolver(clusterIpLookup)), pod, environment, observer);
+        return withClusterIpFallbacks(set)
+                .open(Optional.of(new NodeResolver(clusterIpLookup)), pod, environment, observer);
     }
 
     private static NodeSet withClusterIpFallbacks(NodeSet set) {

@@ -91,9 +91,8 @@ public final class ConfigWatch implements AutoCloseable {
                 configByLock.keySet().forEach(lock -> readResignAnnotation(lock, errors));
                 errors.stream()
                         .filter(error -> !loggedErrors.contains(error))
-                        .forEach(error -> log.atError()
-                                .addKeyValue("reason", error)
-                                .log("invalid configuration change ignored"));
+                        .forEach(error ->
+                                log.atError().addKeyValue("reason", error).log("invalid configuration change ignored"));
                 loggedErrors = errors;
             }
         } catch (InterruptedException _) {
@@ -127,8 +126,8 @@ public final class ConfigWatch implements AutoCloseable {
             if (before == null) {
                 errors.add("lock " + current.lock().name() + " is new; restart the workload's pods to use it");
             } else if (current.mode() != before.mode() || !current.hasSameRedisNodesAs(before)) {
-                errors.add("the mode or the Redis nodes of lock " + current.lock().name()
-                        + " changed; restart the workload's pods to apply the change");
+                errors.add("the mode or the Redis nodes of lock "
+                        + current.lock().name() + " changed; restart the workload's pods to apply the change");
             } else if (!current.cluster().equals(before.cluster())) {
                 errors.add("the name of this cluster in lock " + current.lock().name()
                         + " changed; restart the workload's pods to apply the change");

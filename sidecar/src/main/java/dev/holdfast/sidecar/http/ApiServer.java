@@ -4,8 +4,8 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
+import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -67,8 +67,8 @@ public final class ApiServer {
             BooleanSupplier isCpuStarved,
             Function<String, Optional<String>> unhealthyReason,
             BiConsumer<String, WorkerReport> onReport) {
-        static final WorkerSettings DEFAULT =
-                new WorkerSettings(WorkerCoordinator.LockKind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
+        static final WorkerSettings DEFAULT = new WorkerSettings(
+                WorkerCoordinator.LockKind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
     }
 
     /**
@@ -121,9 +121,10 @@ public final class ApiServer {
             KeyLeaseRegistry keyLeaseRegistry,
             int maxWaitingCalls,
             Function<HttpServerRequest, Optional<Problem>> guard) {
-        this.connections = new Connections(vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
-        this.routes =
-                new Routes(vertx, connections, request -> hostCheck.checkRequest(request).or(() -> guard.apply(request)));
+        this.connections = new Connections(
+                vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
+        this.routes = new Routes(
+                vertx, connections, request -> hostCheck.checkRequest(request).or(() -> guard.apply(request)));
         new LeaderRoutes(locks).registerRoutes(routes);
         new ProcessRoutes(locks).registerRoutes(routes);
         this.locks = locks;
@@ -160,7 +161,9 @@ public final class ApiServer {
                 List.of(),
                 keyLeaseRegistry,
                 MAX_WAITING_CALLS,
-                request -> LOCK_INDEPENDENT_PATHS.contains(String.valueOf(request.path())) ? Optional.empty() : unavailable);
+                request -> LOCK_INDEPENDENT_PATHS.contains(String.valueOf(request.path()))
+                        ? Optional.empty()
+                        : unavailable);
     }
 
     ClusterHolderRoutes clusterHolderRoutes() {

@@ -21,7 +21,9 @@ record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean 
      * @throws BadRequestException if any poll is invalid, so that none of them is executed
      */
     static List<BatchedPoll> parseAll(Call call) {
-        return RequestParams.parseBody(call, EXAMPLE, "polls").requiredObjects("polls", "lock", "worker", "fencingToken", "ended").stream()
+        return RequestParams.parseBody(call, EXAMPLE, "polls")
+                .requiredObjects("polls", "lock", "worker", "fencingToken", "ended")
+                .stream()
                 .map(BatchedPoll::of)
                 .toList();
     }

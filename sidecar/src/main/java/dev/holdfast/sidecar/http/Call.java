@@ -43,7 +43,8 @@ final class Call {
     /**
      * The accepted media types of a request body: JSON, and the defaults of clients such as curl when no type is set.
      */
-    private static final Set<String> ACCEPTED_MEDIA_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
+    private static final Set<String> ACCEPTED_MEDIA_TYPES =
+            Set.of("", "application/json", "application/x-www-form-urlencoded");
 
     private static final CharSequence JSON_MEDIA_TYPE = HttpHeaders.createOptimized("application/json");
     private static final Logger log = LoggerFactory.getLogger("http");
@@ -73,7 +74,12 @@ final class Call {
      * @param path the segments of the request path, still percent-encoded
      * @param routeSegments the segments of the matching route's pattern; those that begin with a colon are parameters
      */
-    Call(Vertx vertx, HttpServerRequest request, Connections connections, List<String> path, List<String> routeSegments) {
+    Call(
+            Vertx vertx,
+            HttpServerRequest request,
+            Connections connections,
+            List<String> path,
+            List<String> routeSegments) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.request = request;
@@ -86,10 +92,14 @@ final class Call {
         this.hasChildFailedToStart = request.headers().contains("Holdfast-Failed");
         this.isSingleTermRun = request.headers().contains("Holdfast-Once");
         this.isCancellation = request.headers().contains("Holdfast-Cancel");
-        this.clientPid = Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= MAX_PID_LENGTH);
+        this.clientPid =
+                Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= MAX_PID_LENGTH);
         this.closesConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
-        request.response().endHandler(_ -> markCompleted()).closeHandler(_ -> markCompleted()).exceptionHandler(_ -> markCompleted());
+        request.response()
+                .endHandler(_ -> markCompleted())
+                .closeHandler(_ -> markCompleted())
+                .exceptionHandler(_ -> markCompleted());
     }
 
     Vertx vertx() {
@@ -191,7 +201,8 @@ final class Call {
     /** Returns the decoded value of the named path parameter. */
     String pathParameter(String name) {
         for (int i = 0; i < routeSegments.size(); i++) {
-            if (routeSegments.get(i).length() == name.length() + 1 && routeSegments.get(i).endsWith(name)) {
+            if (routeSegments.get(i).length() == name.length() + 1
+                    && routeSegments.get(i).endsWith(name)) {
                 return RequestDecoding.decodePathSegment(name, pathSegments.get(i));
             }
         }

@@ -27,7 +27,8 @@ record CallerDigest(long highBits, long lowBits) {
 
     /** Parses the hexadecimal form that {@link #toHex} returns. */
     static CallerDigest parse(String text) {
-        return new CallerDigest(HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));
+        return new CallerDigest(
+                HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));
     }
 
     String toHex() {

@@ -35,7 +35,9 @@ final class ClusterHolderRoutes {
 
     ClusterHolderRoutes(Locks locks) {
         this.locks = locks;
-        locks.leaders().forEach((name, lock) -> inspectionsByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
+        locks.leaders()
+                .forEach(
+                        (name, lock) -> inspectionsByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
     }
 
     void registerRoutes(Routes routes) {
@@ -91,8 +93,8 @@ final class ClusterHolderRoutes {
             if (respondIfLeader(call, election, isPublic)) {
                 return;
             }
-            JsonObject holder =
-                    LockState.holderJson(remoteHolder(election, found), election.cluster().isPresent());
+            JsonObject holder = LockState.holderJson(
+                    remoteHolder(election, found), election.cluster().isPresent());
             respond(call, election, !(found instanceof Inspection.Unknown), holder, isPublic);
         });
     }

@@ -28,7 +28,13 @@ final class Connections extends ConnectionLimiter<Connection> {
     private final AtomicInteger waitingCallCount = new AtomicInteger();
 
     Connections(Vertx vertx, Limits limits) {
-        super(vertx, new ConnectionLimits(limits.maxConnections(), limits.maxBufferedBytes(), limits.idleTimeout(), limits.requestTimeout()));
+        super(
+                vertx,
+                new ConnectionLimits(
+                        limits.maxConnections(),
+                        limits.maxBufferedBytes(),
+                        limits.idleTimeout(),
+                        limits.requestTimeout()));
         this.maxWaitingCalls = limits.maxWaitingCalls();
     }
 
@@ -46,7 +52,9 @@ final class Connections extends ConnectionLimiter<Connection> {
 
     @Override
     protected Connection evictBufferedBytes(SequencedCollection<Connection> candidates) {
-        warnRateLimited("unfinished requests and unread answers take too many bytes; closing the oldest", limits.maxBufferedBytes());
+        warnRateLimited(
+                "unfinished requests and unread answers take too many bytes; closing the oldest",
+                limits.maxBufferedBytes());
         Connection oldest = candidates.getFirst();
         oldest.close(overloadProblem("too many requests are unfinished"));
         return oldest;
@@ -113,7 +121,12 @@ final class Connections extends ConnectionLimiter<Connection> {
      *
      * @param maxWaitingCalls the maximum number of concurrent long polls and event streams
      */
-    record Limits(int maxConnections, int maxWaitingCalls, long maxBufferedBytes, Duration idleTimeout, Duration requestTimeout) {
+    record Limits(
+            int maxConnections,
+            int maxWaitingCalls,
+            long maxBufferedBytes,
+            Duration idleTimeout,
+            Duration requestTimeout) {
 
         /**
          * The default idle timeout. It is longer than most clients keep idle connections, so that a request rarely

@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
  */
 record DaprBody(JsonObject json) {
 
-    private static final String EXAMPLE_BODY = "{\"resourceId\":\"order-7\",\"lockOwner\":\"me\",\"expiryInSeconds\":60}";
+    private static final String EXAMPLE_BODY =
+            "{\"resourceId\":\"order-7\",\"lockOwner\":\"me\",\"expiryInSeconds\":60}";
     private static final Pattern NUMBER_PATTERN = Pattern.compile("\\d+(\\.\\d+)?([eE][-+]?\\d+)?");
 
     static DaprBody of(Call call) {

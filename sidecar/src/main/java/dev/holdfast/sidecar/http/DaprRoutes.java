@@ -8,8 +8,8 @@ import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -63,7 +63,8 @@ final class DaprRoutes {
 
     private void handleMetadata(Call call) {
         JsonArray components = new JsonArray();
-        mutexesByStoreName.keySet()
+        mutexesByStoreName
+                .keySet()
                 .forEach(name -> components.add(new JsonObject()
                         .put("name", name)
                         .put("type", "lock.holdfast")
@@ -166,7 +167,8 @@ final class DaprRoutes {
                         "ERR_LOCK_STORE_NOT_FOUND",
                         shardedLockNames.contains(name)
                                 ? ShardRoutes.usageHint(name)
-                                : "no lock \"" + name + "\" of mode Mutex here; this pod has " + mutexesByStoreName.keySet()));
+                                : "no lock \"" + name + "\" of mode Mutex here; this pod has "
+                                        + mutexesByStoreName.keySet()));
                 return;
             }
             try {

@@ -25,8 +25,8 @@ final class DisconnectDetector extends ChannelDuplexHandler {
 
     /** Installs a detector on the connection of a call that lasts until the connection closes. */
     static DisconnectDetector install(Call call) {
-        DisconnectDetector watch =
-                new DisconnectDetector((DuplexChannel) NettyChannels.of(call.request().connection()));
+        DisconnectDetector watch = new DisconnectDetector(
+                (DuplexChannel) NettyChannels.of(call.request().connection()));
         watch.channel.pipeline().addFirst(watch);
         return watch;
     }
@@ -36,7 +36,9 @@ final class DisconnectDetector extends ChannelDuplexHandler {
      * bytes after its request.
      */
     DisconnectCause closeReason() {
-        return !hasClientDisconnected() ? DisconnectCause.BY_SIDECAR : hasReceivedExitSignal ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
+        return !hasClientDisconnected()
+                ? DisconnectCause.BY_SIDECAR
+                : hasReceivedExitSignal ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
     }
 
     /** Whether the client closed or reset the connection before the sidecar closed it. */

@@ -89,7 +89,12 @@ final class ElectionEventDispatcher {
      * Implements a long poll: runs {@code respond} as soon as the condition holds, or when the timeout expires. The
      * condition is checked again after each election event.
      */
-    static void longPoll(Call call, List<ElectionEventDispatcher> elections, BooleanSupplier condition, Duration timeout, Runnable respond) {
+    static void longPoll(
+            Call call,
+            List<ElectionEventDispatcher> elections,
+            BooleanSupplier condition,
+            Duration timeout,
+            Runnable respond) {
         Runnable check = () -> {
             if (!call.isCompleted() && condition.getAsBoolean()) {
                 respond.run();

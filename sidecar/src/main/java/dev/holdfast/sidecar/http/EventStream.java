@@ -51,7 +51,8 @@ final class EventStream {
         this.response = call.response();
         this.source = source;
         this.stallTimeoutMillis = patience.toMillis();
-        this.keepAliveTimerId = source.needsKeepAlive() ? vertx.setPeriodic(KEEP_ALIVE_INTERVAL_MILLIS, _ -> sendKeepAlive()) : -1;
+        this.keepAliveTimerId =
+                source.needsKeepAlive() ? vertx.setPeriodic(KEEP_ALIVE_INTERVAL_MILLIS, _ -> sendKeepAlive()) : -1;
     }
 
     /** Supplies the state that a stream sends, and the event name for each change. */
@@ -116,7 +117,8 @@ final class EventStream {
     /** Writes an event if the state has changed. */
     void sendIfChanged() {
         assert Context.isOnEventLoopThread();
-        while (checkWritable() && source.eventName(lastSentState, source.state(false)).isPresent()) {
+        while (checkWritable()
+                && source.eventName(lastSentState, source.state(false)).isPresent()) {
             State current = source.state(true);
             Optional<String> event = source.eventName(lastSentState, current);
             lastSentState = current;

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;

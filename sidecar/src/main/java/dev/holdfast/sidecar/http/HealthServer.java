@@ -46,7 +46,8 @@ public final class HealthServer {
      * @param metrics returns the current metrics in the Prometheus text format
      */
     public HealthServer(Vertx vertx, List<Election> locksRequiredForStart, Supplier<String> metrics) {
-        this.locksRequiredForStart = locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
+        this.locksRequiredForStart =
+                locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_CALLS, MAX_BUFFERED_BYTES));
         // Unreachable Redis nodes never fail a probe for long, because they are no reason to restart the sidecar or to
@@ -100,10 +101,11 @@ public final class HealthServer {
         } else if (mayApplicationStart() || !call.query().contains("wait")) {
             respondToStartupProbe(call);
         } else if (call.tryStartWaiting()) {
-            ElectionEventDispatcher.longPoll(call, locksRequiredForStart, this::mayApplicationStart, STARTUP_PROBE_WAIT_TIMEOUT, () -> {
-                stopOnLossGuard.ifPresent(StopOnLossGuard::handOverShortLeases);
-                respondToStartupProbe(call);
-            });
+            ElectionEventDispatcher.longPoll(
+                    call, locksRequiredForStart, this::mayApplicationStart, STARTUP_PROBE_WAIT_TIMEOUT, () -> {
+                        stopOnLossGuard.ifPresent(StopOnLossGuard::handOverShortLeases);
+                        respondToStartupProbe(call);
+                    });
         }
     }
 
@@ -119,11 +121,14 @@ public final class HealthServer {
     }
 
     private void respondToStartupProbe(Call call) {
-        boolean mayStart = mayApplicationStart() && stopOnLossGuard.map(StopOnLossGuard::tryGrantStartupValidity).orElse(true);
+        boolean mayStart = mayApplicationStart()
+                && stopOnLossGuard.map(StopOnLossGuard::tryGrantStartupValidity).orElse(true);
         if (mayStart) { // Grant validity, because the application starts now and relies on its locks.
             locksRequiredForStart.forEach(lock -> lock.election().promise());
         }
-        call.response().setStatusCode(mayStart ? 200 : 503).end(mayStart ? "ok\n" : "this pod does not hold all its locks yet\n");
+        call.response()
+                .setStatusCode(mayStart ? 200 : 503)
+                .end(mayStart ? "ok\n" : "this pod does not hold all its locks yet\n");
     }
 
     /**

@@ -51,7 +51,9 @@ enum HostHeaderPolicy {
             return forbidden("Host is \"" + host + "\"; use " + allowedHostsHint);
         }
         if (origin != null) {
-            return isLoopbackOrigin(origin) ? Optional.empty() : forbidden("Origin is \"" + origin + "\"; use " + POD.allowedHostsHint);
+            return isLoopbackOrigin(origin)
+                    ? Optional.empty()
+                    : forbidden("Origin is \"" + origin + "\"; use " + POD.allowedHostsHint);
         }
         return "cross-site".equals(request.getHeader("Sec-Fetch-Site"))
                 ? forbidden("Sec-Fetch-Site is \"cross-site\"; use " + POD.allowedHostsHint)

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.mutex.Key;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -72,7 +72,8 @@ final class IdempotencyCache {
                 .map(it -> new CachedRequest(it.terms(), null));
     }
 
-    void remember(CallerDigest id, AcquireOptions acquireOptions, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
+    void remember(
+            CallerDigest id, AcquireOptions acquireOptions, CompletableFuture<Outcome> outcome, Supplier<Tick> clock) {
         CachedRequest request = new CachedRequest(acquireOptions, outcome);
         synchronized (this) {
             endedRequests.remove(id);
@@ -114,7 +115,8 @@ final class IdempotencyCache {
     private void addEndedAndEvict(CallerDigest id, EndedRequest end) {
         endedRequests.putLast(id, end);
         while (!endedRequests.isEmpty()
-                && (endedRequests.size() > MAX_ENDED_REQUESTS || endedRequests.firstEntry().getValue().isExpired(end.endedAt()))) {
+                && (endedRequests.size() > MAX_ENDED_REQUESTS
+                        || endedRequests.firstEntry().getValue().isExpired(end.endedAt()))) {
             endedRequests.pollFirstEntry();
         }
     }

@@ -29,9 +29,11 @@ final class InspectionCoalescer {
         boolean isFirst = addWaiter(call, action);
         call.onCompletion(() -> removeWaiter(call));
         if (isFirst) {
-            var _ = startInspection.get()
-                    .thenAccept(found ->
-                            drainWaiters().forEach((each, callback) -> each.runOnEventLoop(() -> each.runHandler(_ -> callback.accept(found)))));
+            var _ = startInspection
+                    .get()
+                    .thenAccept(found -> drainWaiters()
+                            .forEach((each, callback) ->
+                                    each.runOnEventLoop(() -> each.runHandler(_ -> callback.accept(found)))));
         }
     }
 

@@ -69,7 +69,9 @@ final class LeaderElectorRoutes {
         }
         return new JsonObject()
                 .put("name", lastHolderName)
-                .put("last_update", lastHolderChange.truncatedTo(ChronoUnit.SECONDS).toString());
+                .put(
+                        "last_update",
+                        lastHolderChange.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
     /**

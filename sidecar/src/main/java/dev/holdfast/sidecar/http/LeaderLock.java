@@ -10,7 +10,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** A Leader lock as the routes use it: its election, its event dispatcher, its workers and its health check. */
-record LeaderLock(Election election, ElectionEventDispatcher events, LockWorkers workers, Supplier<Optional<String>> unhealthyReason) {
+record LeaderLock(
+        Election election,
+        ElectionEventDispatcher events,
+        LockWorkers workers,
+        Supplier<Optional<String>> unhealthyReason) {
 
     /**
      * Returns the leadership state for a request without a worker id, and grants validity if this pod leads. Call it on
@@ -28,7 +32,8 @@ record LeaderLock(Election election, ElectionEventDispatcher events, LockWorkers
      */
     WorkerCoordinator.PollResponse poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
         events.onApplicationRequest();
-        return workers.stateMachine().poll(new WorkerCoordinator.PollRequest(worker, tokens, tokens.isEmpty(), isSingleTermRun));
+        return workers.stateMachine()
+                .poll(new WorkerCoordinator.PollRequest(worker, tokens, tokens.isEmpty(), isSingleTermRun));
     }
 
     /**

@@ -39,14 +39,24 @@ final class LeaderRoutes {
 
     void registerRoutes(Routes routes) {
         routes.get("/v1/locks", this::handleList)
-                .get("/v1/locks/:lock", locks.withShardsOrElse(ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleState)))
-                .getForMonitoring("/v1/locks/:lock/status", locks.withShardsOrElse(ShardRoutes::handleStatus, withMutexOrLeaderLock(LeaderRoutes::handleStatus)))
+                .get(
+                        "/v1/locks/:lock",
+                        locks.withShardsOrElse(
+                                ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleState)))
+                .getForMonitoring(
+                        "/v1/locks/:lock/status",
+                        locks.withShardsOrElse(
+                                ShardRoutes::handleStatus, withMutexOrLeaderLock(LeaderRoutes::handleStatus)))
                 .getForMonitoring("/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleStandby))
                 .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleHeld))
-                .get("/v1/locks/:lock/events", locks.withShardsOrElse(ShardRoutes::handleEvents, locks.withLeaderLock(LeaderRoutes::handleEvents)))
+                .get(
+                        "/v1/locks/:lock/events",
+                        locks.withShardsOrElse(
+                                ShardRoutes::handleEvents, locks.withLeaderLock(LeaderRoutes::handleEvents)))
                 .post(
                         "/v1/locks/:lock/resign",
-                        locks.withShardsOrElse(ShardRoutes::handleResign, locks.withLeaderLock(LeaderRoutes::handleResign)));
+                        locks.withShardsOrElse(
+                                ShardRoutes::handleResign, locks.withLeaderLock(LeaderRoutes::handleResign)));
     }
 
     private void handleList(Call call) {
@@ -88,7 +98,8 @@ final class LeaderRoutes {
     private static void handleStatus(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         call.respond(
-                200, LockState.render(lock.election(), lock.election().leadership()).put("validForMs", 0));
+                200,
+                LockState.render(lock.election(), lock.election().leadership()).put("validForMs", 0));
     }
 
     /**
@@ -111,7 +122,8 @@ final class LeaderRoutes {
         Election election = recordSupervisorAndGetElection(call, lock);
         RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
         Optional<String> until = query.optionalString("until");
-        Optional<Duration> timeout = query.optionalDuration("timeout", RequestParams.MIN_DURATION, RequestParams.MAX_WAIT);
+        Optional<Duration> timeout =
+                query.optionalDuration("timeout", RequestParams.MIN_DURATION, RequestParams.MAX_WAIT);
         if (until.isEmpty() && timeout.isPresent()) {
             throw new BadRequestException("timeout is for ?until=held only");
         }
@@ -123,12 +135,15 @@ final class LeaderRoutes {
         } else if (call.tryStartWaiting()) {
             lock.workers().recordAnonymousRequest(call);
             Tick requestedAt = election.now();
-            ElectionEventDispatcher.longPoll(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
-                // Measure the wait before granting validity. The client adds the two, so a process pause between the
-                // two readings must not be counted.
-                long waitedNanos = election.now().leastSince(requestedAt);
-                call.respond(200, LockState.renderAndGrantValidity(lock).put("waitedMs", waitedNanos / 1_000_000));
-            });
+            ElectionEventDispatcher.longPoll(
+                    call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
+                        // Measure the wait before granting validity. The client adds the two, so a process pause
+                        // between the
+                        // two readings must not be counted.
+                        long waitedNanos = election.now().leastSince(requestedAt);
+                        call.respond(
+                                200, LockState.renderAndGrantValidity(lock).put("waitedMs", waitedNanos / 1_000_000));
+                    });
         }
     }
 
@@ -183,7 +198,8 @@ final class LeaderRoutes {
                 409,
                 "Conflict",
                 call.describeSender() + " does not hold " + election.lock()
-                        + token.map(fencingToken -> " with fencing token " + fencingToken).orElse(""));
+                        + token.map(fencingToken -> " with fencing token " + fencingToken)
+                                .orElse(""));
         LockWorkers workers = lock.workers();
         Supplier<Optional<Duration>> podStandDown = () -> workers.standDown(call, standDown);
         CompletableFuture<Boolean> leaving = token.map(
@@ -195,7 +211,9 @@ final class LeaderRoutes {
             if (wasLeading) {
                 call.respond(
                         token.isPresent() ? 200 : 202,
-                        LockState.render(election, workers.leadershipAfterResignation(call).apply(election)));
+                        LockState.render(
+                                election,
+                                workers.leadershipAfterResignation(call).apply(election)));
             } else {
                 call.reject(conflict);
             }

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
 final class LeaseRoutes {
 
     private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
-    private static final Set<String> LIST_RESPONSE_FIELDS = Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
+    private static final Set<String> LIST_RESPONSE_FIELDS =
+            Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
     private final KeyLeaseRegistry keyLeaseRegistry;
 
@@ -43,7 +44,9 @@ final class LeaseRoutes {
                     RequestParams.parseQuery(call);
                     respondWithLease(call, lease, toJson(lease));
                 }))
-                .delete("/v1/leases/:leaseId", withLease((call, lease) -> release(call, lease, parseKeepForFromQuery(call))))
+                .delete(
+                        "/v1/leases/:leaseId",
+                        withLease((call, lease) -> release(call, lease, parseKeepForFromQuery(call))))
                 .post("/v1/leases/:leaseId/release", withLease(LeaseRoutes::releaseByPost))
                 .post("/v1/leases/:leaseId/renew", withLease(LeaseRoutes::handleRenew));
     }
@@ -110,7 +113,9 @@ final class LeaseRoutes {
      */
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.whenReady(
-                call.wasChildKilled() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
+                call.wasChildKilled() && lease instanceof KeyLease key
+                        ? key.releaseAfterKill()
+                        : lease.release(keepFor),
                 release -> {
                     if (release == ReleaseResult.NOT_HELD) {
                         call.reject(leaseGoneProblem(lease.endReason()));

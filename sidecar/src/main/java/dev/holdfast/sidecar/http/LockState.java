@@ -46,12 +46,17 @@ final class LockState {
         switch (leadership) {
             case Leadership.Leading leading -> {
                 addTermFields(json.put("state", "Leading").put("held", true), election, leading);
-                json.put("holder", holderNameJson(election.holder(), isMultiCluster).put("since", formatTimestamp(leading.since())));
+                json.put(
+                        "holder",
+                        holderNameJson(election.holder(), isMultiCluster)
+                                .put("since", formatTimestamp(leading.since())));
             }
             case Leadership.Starting _ -> addNotHeldFields(json, "Starting", null);
             case Leadership.Stopping _ -> addNotHeldFields(json, "Stopping", null);
-            case Leadership.Following(var holder) -> addNotHeldFields(json, "Following", holderJson(holder, isMultiCluster));
-            case Leadership.NoQuorum(var holder) -> addNotHeldFields(json, "NoQuorum", holderJson(holder, isMultiCluster));
+            case Leadership.Following(var holder) ->
+                addNotHeldFields(json, "Following", holderJson(holder, isMultiCluster));
+            case Leadership.NoQuorum(var holder) ->
+                addNotHeldFields(json, "NoQuorum", holderJson(holder, isMultiCluster));
         }
         return json.put("quorum", quorumJson(election.nodes(), election.quorum()));
     }

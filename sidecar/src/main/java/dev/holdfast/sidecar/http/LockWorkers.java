@@ -8,9 +8,9 @@ import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;
-import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.Context;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -135,13 +135,15 @@ final class LockWorkers implements WorkerHost {
      * returns false.
      */
     boolean admitOrReject(Call call) {
-        boolean admits =
-                call.worker().map(worker -> workerCoordinator.isWithinWorkerLimit(worker.id())).orElse(true);
+        boolean admits = call.worker()
+                .map(worker -> workerCoordinator.isWithinWorkerLimit(worker.id()))
+                .orElse(true);
         if (!admits) {
             call.reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "a lock has at most " + WorkerCoordinator.MAX_WORKERS + " workers; send the same id with each request of a worker"));
+                    "a lock has at most " + WorkerCoordinator.MAX_WORKERS
+                            + " workers; send the same id with each request of a worker"));
         }
         return admits;
     }
@@ -192,7 +194,8 @@ final class LockWorkers implements WorkerHost {
      */
     Function<Election, Leadership> leadershipAfterResignation(Call call) {
         var own = call.worker().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
-        return election -> own.isPresent() ? leadershipForWorker(election, own.get()) : grantAnonymousValidity(election);
+        return election ->
+                own.isPresent() ? leadershipForWorker(election, own.get()) : grantAnonymousValidity(election);
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
@@ -205,7 +208,8 @@ final class LockWorkers implements WorkerHost {
      * assigned to that worker, and true for a request without a worker id.
      */
     boolean resign(Optional<String> worker, Election election, long token) {
-        return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token))).orElse(true);
+        return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token)))
+                .orElse(true);
     }
 
     /**
@@ -214,8 +218,8 @@ final class LockWorkers implements WorkerHost {
      */
     boolean recordShardResignation(Call call, Election election, int shard, long token) {
         call.worker()
-                .ifPresent(worker ->
-                        findTerm(election, token).ifPresent(term -> workerCoordinator.onShardResigning(worker.id(), shard, term)));
+                .ifPresent(worker -> findTerm(election, token)
+                        .ifPresent(term -> workerCoordinator.onShardResigning(worker.id(), shard, term)));
         return call.worker().isEmpty() || workerCoordinator.acceptsShards();
     }
 
@@ -227,7 +231,9 @@ final class LockWorkers implements WorkerHost {
         boolean othersWait = call.worker()
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
-        return othersWait ? Optional.of(min(requested.orElse(OTHER_PODS_HEAD_START), OTHER_PODS_HEAD_START)) : requested;
+        return othersWait
+                ? Optional.of(min(requested.orElse(OTHER_PODS_HEAD_START), OTHER_PODS_HEAD_START))
+                : requested;
     }
 
     private static Duration min(Duration one, Duration other) {
@@ -337,8 +343,10 @@ final class LockWorkers implements WorkerHost {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
         isStandbyCheckInFlight = true;
-        boolean needsUnstarvedStandby = isCpuStarved.getAsBoolean() && starvedStandbyCheckCount++ < MAX_STARVED_STANDBY_CHECKS;
-        firstElection.isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
+        boolean needsUnstarvedStandby =
+                isCpuStarved.getAsBoolean() && starvedStandbyCheckCount++ < MAX_STARVED_STANDBY_CHECKS;
+        firstElection
+                .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {
                     isStandbyCheckInFlight = false;
                     result.accept(isWaiting);

@@ -13,8 +13,8 @@ import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyGroup;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonArray;
@@ -78,7 +78,8 @@ final class MutexRoutes {
                     .min(Comparator.comparing(MutexRoutes::timeUntilFree))
                     .orElseThrow();
             boolean isShared = mutex.cluster().isPresent();
-            JsonObject json = slotJson(shown, isShared).put("lock", mutex.lockName()).put("key", key.text());
+            JsonObject json =
+                    slotJson(shown, isShared).put("lock", mutex.lockName()).put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
@@ -122,7 +123,8 @@ final class MutexRoutes {
                 "autoRenew",
                 "requestId");
         AcquireOptions acquireOptions = parseTerms(body, mutex);
-        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
+        Optional<CallerDigest> id =
+                body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
         if (call.isCancellation()) {
             handleCancel(call, mutex, acquireOptions, id);
         } else if (call.tryStartWaiting()) {
@@ -140,14 +142,21 @@ final class MutexRoutes {
                 "wait",
                 "autoRenew",
                 "requestId");
-        List<Key> keys =
-                KeyGroup.inAcquisitionOrder(body.requiredStrings("keys").stream().map(Key::new).toList());
+        List<Key> keys = KeyGroup.inAcquisitionOrder(
+                body.requiredStrings("keys").stream().map(Key::new).toList());
         AcquireOptions acquireOptions = parseTerms(body, mutex);
-        Optional<CallerDigest> id = body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
+        Optional<CallerDigest> id =
+                body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
         if (call.isCancellation()) {
             handleCancel(call, mutex, acquireOptions, id);
         } else if (call.tryStartWaiting()) {
-            acquire(call, mutex, caller -> mutex.acquireAll(keys, acquireOptions, caller), acquireOptions, id, mutex.now());
+            acquire(
+                    call,
+                    mutex,
+                    caller -> mutex.acquireAll(keys, acquireOptions, caller),
+                    acquireOptions,
+                    id,
+                    mutex.now());
         }
     }
 
@@ -200,7 +209,13 @@ final class MutexRoutes {
         return waitPolicy;
     }
 
-    private void acquire(Call call, Mutex mutex, Acquirer acquirer, AcquireOptions acquireOptions, Optional<CallerDigest> id, Tick requestedAt) {
+    private void acquire(
+            Call call,
+            Mutex mutex,
+            Acquirer acquirer,
+            AcquireOptions acquireOptions,
+            Optional<CallerDigest> id,
+            Tick requestedAt) {
         CachedRequest earlier =
                 id.flatMap(known -> idempotencyCache.find(known, mutex.now())).orElse(null);
         if (earlier != null) {
@@ -219,7 +234,13 @@ final class MutexRoutes {
 
     /** Handles a retry, which is an acquire request whose request id has been seen before. */
     private void handleRetry(
-            Call call, Mutex mutex, Acquirer acquirer, AcquireOptions acquireOptions, CallerDigest id, CachedRequest earlier, Tick requestedAt) {
+            Call call,
+            Mutex mutex,
+            Acquirer acquirer,
+            AcquireOptions acquireOptions,
+            CallerDigest id,
+            CachedRequest earlier,
+            Tick requestedAt) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
         if (!earlier.terms().equals(acquireOptions)) {
             call.reject(new Problem(
@@ -230,7 +251,8 @@ final class MutexRoutes {
             call.whenReady(outcome.handle((known, _) -> Optional.ofNullable(known)), known -> {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
-                    when !lease.whenReleasedUnacknowledged().isDone() -> respondWithLease(call, 200, lease, mutex, requestedAt);
+                    when !lease.whenReleasedUnacknowledged().isDone() ->
+                        respondWithLease(call, 200, lease, mutex, requestedAt);
                     case Outcome.Refused _,
                             Outcome.KeyRefused _,
                             Outcome.LimitReached _,
@@ -277,8 +299,8 @@ final class MutexRoutes {
     private static void handleHold(Call call, Mutex mutex) {
         RequestParams query = RequestParams.parseQuery(call, "wait");
         Key key = keyFromPath(call);
-        Duration wait =
-                query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT).orElse(Duration.ZERO);
+        Duration wait = query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT)
+                .orElse(Duration.ZERO);
         if (call.tryStartWaiting()) {
             AcquireOptions acquireOptions = new AcquireOptions(mutex.leaseDuration(), wait, true);
             acquire(
@@ -304,7 +326,11 @@ final class MutexRoutes {
             Caller caller,
             Consumer<KeyLease> onAcquired,
             Consumer<Outcome> onRefused) {
-        return handleOutcome(call, mutex.acquire(key, acquireOptions, caller), lease -> onAcquired.accept((KeyLease) lease), onRefused);
+        return handleOutcome(
+                call,
+                mutex.acquire(key, acquireOptions, caller),
+                lease -> onAcquired.accept((KeyLease) lease),
+                onRefused);
     }
 
     private static CompletableFuture<Outcome> handleOutcome(
@@ -321,7 +347,8 @@ final class MutexRoutes {
                 },
                 lateOutcome -> {
                     if (lateOutcome instanceof Outcome.Acquired(var lease)) {
-                        lease.trackResponse().run(); // Releases it, unless a retry with this requestId has delivered it.
+                        lease.trackResponse()
+                                .run(); // Releases it, unless a retry with this requestId has delivered it.
                     }
                 });
         return outcome;
@@ -333,7 +360,8 @@ final class MutexRoutes {
         return switch (refused) {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
-                        "the key is held in pod " + describeHolder(holder, isShared) + "; try again later, or wait longer",
+                        "the key is held in pod " + describeHolder(holder, isShared)
+                                + "; try again later, or wait longer",
                         Optional.of(LockState.holderJson(holder, isShared)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->

@@ -40,7 +40,8 @@ final class PollIntervalTracker {
      * poll interval, and more than one second. Always false for an application that releases shards early.
      */
     boolean allowsAnotherRound(Duration validity) {
-        long notice = Math.max(MIN_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
+        long notice = Math.max(
+                MIN_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
         return !releasesShardsEarly && intervalCount > 0 && validity.toNanos() > notice;
     }
 }

@@ -19,8 +19,9 @@ final class PollSchedule {
      * The order in which polls are scheduled: leaders first, and then standbys by due time, so that later polls can
      * join earlier ones.
      */
-    private static final Comparator<JsonObject> SCHEDULING_ORDER =
-            Comparator.comparing((JsonObject it) -> !isLeaderResponse(it)).thenComparingLong(it -> it.getLong(POLL_AFTER_FIELD));
+    private static final Comparator<JsonObject> SCHEDULING_ORDER = Comparator.comparing(
+                    (JsonObject it) -> !isLeaderResponse(it))
+            .thenComparingLong(it -> it.getLong(POLL_AFTER_FIELD));
 
     private final NavigableSet<Long> scheduledPollTimesMillis = new TreeSet<>();
 

@@ -61,7 +61,9 @@ final class ProcessRoutes {
                 stream.detachWorker(poll.lock(), poll.worker());
             }
             // A null entry makes the client repeat that poll as a separate request, whose response explains the error.
-            if (poll.hasWorkerExited() || lock == null || !lock.workers().stateMachine().isWithinWorkerLimit(poll.worker())) {
+            if (poll.hasWorkerExited()
+                    || lock == null
+                    || !lock.workers().stateMachine().isWithinWorkerLimit(poll.worker())) {
                 responses.add(null);
             } else {
                 responses.add(executePoll(lock, poll, stream));
@@ -103,7 +105,8 @@ final class ProcessRoutes {
         JsonObject json =
                 LockState.addTimingFields(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
         if (!polled.validityByTerm().isEmpty()
-                && LockWorkers.leadershipForWorker(lock.election(), polled.validityByTerm()) instanceof Leadership.Leading leading) {
+                && LockWorkers.leadershipForWorker(lock.election(), polled.validityByTerm())
+                        instanceof Leadership.Leading leading) {
             LockState.addTermFields(json, lock.election(), leading);
         }
         return json;

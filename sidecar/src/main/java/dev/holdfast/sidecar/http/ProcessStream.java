@@ -41,7 +41,8 @@ final class ProcessStream implements EventStream.Source {
 
     void start() {
         DisconnectDetector watch = DisconnectDetector.install(call);
-        call.onCompletion(() -> List.copyOf(workersByLock.values()).forEach(each -> each.disconnect.accept(watch.closeReason())));
+        call.onCompletion(
+                () -> List.copyOf(workersByLock.values()).forEach(each -> each.disconnect.accept(watch.closeReason())));
         events.start();
     }
 
@@ -60,7 +61,8 @@ final class ProcessStream implements EventStream.Source {
             if (present != null) {
                 present.disconnect.accept(DisconnectCause.BY_SIDECAR); // The replaced worker may still be working.
             }
-            Consumer<DisconnectCause> disconnect = lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
+            Consumer<DisconnectCause> disconnect =
+                    lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
             // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
             // until the application watches the lock.
             Runnable stopListening = lock.events().listenUntilStopped(call, () -> {});
@@ -100,7 +102,9 @@ final class ProcessStream implements EventStream.Source {
 
     @Override
     public Optional<String> eventName(@Nullable State before, State current) {
-        return before == null || !current.json().getJsonArray("locks").isEmpty() ? Optional.of("poll") : Optional.empty();
+        return before == null || !current.json().getJsonArray("locks").isEmpty()
+                ? Optional.of("poll")
+                : Optional.empty();
     }
 
     /** Disables keep-alive comments, because the poll responses already show that the sidecar is alive. */

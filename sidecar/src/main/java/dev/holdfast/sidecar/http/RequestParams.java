@@ -25,7 +25,8 @@ final class RequestParams {
     /**
      * Matches a duration in the form {@code H:MM:SS}, as Python prints a {@code timedelta} and .NET a {@code TimeSpan}.
      */
-    private static final Pattern CLOCK_DURATION_PATTERN = Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
+    private static final Pattern CLOCK_DURATION_PATTERN =
+            Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
 
     private final JsonObject values;
 
@@ -97,7 +98,8 @@ final class RequestParams {
                     .map(each -> new RequestParams((JsonObject) each, "field", fields))
                     .toList();
         }
-        throw new BadRequestException(name + " must be a list of objects with the fields " + String.join(", ", allowedNames));
+        throw new BadRequestException(
+                name + " must be a list of objects with the fields " + String.join(", ", allowedNames));
     }
 
     /**
@@ -164,8 +166,8 @@ final class RequestParams {
         }
         Duration duration;
         try {
-            duration =
-                    DurationText.parse(CLOCK_DURATION_PATTERN.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
+            duration = DurationText.parse(
+                    CLOCK_DURATION_PATTERN.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
         } catch (IllegalArgumentException e) {
             throw new BadRequestException(name + ": " + e.getMessage(), e);
         }

@@ -170,14 +170,18 @@ final class Routes {
             }
         }
         if (matching.isEmpty()) {
-            call.reject(PathErrorHints.hintForUnknownPath(path).map(Problem::notFound).orElseGet(this::noSuchPathProblem));
+            call.reject(PathErrorHints.hintForUnknownPath(path)
+                    .map(Problem::notFound)
+                    .orElseGet(this::noSuchPathProblem));
         } else {
             String allowed = matching.stream()
                     .map(route -> route.method().toString())
                     .sorted()
                     .collect(Collectors.joining(", "));
             call.response().putHeader(HttpHeaders.ALLOW, allowed);
-            String advice = PathErrorHints.hintForWrongMethod(path).map(text -> "; " + text).orElse("");
+            String advice = PathErrorHints.hintForWrongMethod(path)
+                    .map(text -> "; " + text)
+                    .orElse("");
             call.reject(new Problem(
                     405,
                     "Method Not Allowed",
@@ -199,7 +203,8 @@ final class Routes {
         Throwable cause = request.decoderResult().cause();
         Problem problem = switch (cause) {
             case TooLongHttpLineException _ ->
-                new Problem(414, "URI Too Long", "the request line has at most " + Connection.MAX_HEADER_BYTES + " bytes");
+                new Problem(
+                        414, "URI Too Long", "the request line has at most " + Connection.MAX_HEADER_BYTES + " bytes");
             case TooLongHttpHeaderException _ ->
                 new Problem(
                         431,
@@ -217,7 +222,8 @@ final class Routes {
      *
      * @param segments the segments of the pattern; one that begins with a colon matches any non-empty segment
      */
-    private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> handler, boolean isForMonitoring) {
+    private record Route(
+            HttpMethod method, String path, List<String> segments, Consumer<Call> handler, boolean isForMonitoring) {
 
         boolean matches(List<String> requestSegments) {
             if (requestSegments.size() != segments.size()) {
@@ -226,7 +232,9 @@ final class Routes {
             // Compares from the end, where paths differ most.
             for (int i = requestSegments.size() - 1; i >= 0; i--) {
                 String segment = segments.get(i);
-                boolean fits = segment.startsWith(":") ? !requestSegments.get(i).isEmpty() : segment.equals(requestSegments.get(i));
+                boolean fits = segment.startsWith(":")
+                        ? !requestSegments.get(i).isEmpty()
+                        : segment.equals(requestSegments.get(i));
                 if (!fits) {
                     return false;
                 }

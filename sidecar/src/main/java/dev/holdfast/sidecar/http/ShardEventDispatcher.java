@@ -30,16 +30,19 @@ final class ShardEventDispatcher {
             case ElectionEvent.HandingOver leaving
             when leaving.reason() == ElectionEvent.Reason.STOPPED -> isStopping = true;
             case ElectionEvent.HandingOver leaving
-            when leaving.reason() != ElectionEvent.Reason.HANDED_OVER -> unplannedHandOverTokens.put(shard, leaving.fencingToken());
+            when leaving.reason() != ElectionEvent.Reason.HANDED_OVER ->
+                unplannedHandOverTokens.put(shard, leaving.fencingToken());
             case ElectionEvent.AtRisk _ -> shardsAtRisk.add(shard);
-            case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> shardsAtRisk.remove(shard);
+            case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ ->
+                shardsAtRisk.remove(shard);
             default -> {}
         }
         return notifySubscribers();
     }
 
     private CompletableFuture<?> notifySubscribers() {
-        return CompletableFuture.allOf(subscribers.stream().map(Subscriber::scheduleRun).toArray(CompletableFuture[]::new));
+        return CompletableFuture.allOf(
+                subscribers.stream().map(Subscriber::scheduleRun).toArray(CompletableFuture[]::new));
     }
 
     /** Whether this pod holds the shard, but renewals are failing and less than half of the lease is left. */

@@ -64,7 +64,8 @@ final class ShardEventSource implements EventStream.Source {
             return Optional.of("at-risk");
         }
         boolean isSafeAgain = before.isAtRisk() && !current.isAtRisk();
-        return eventNameForChange(before.json(), current.json()).or(() -> isSafeAgain ? Optional.of("state") : Optional.empty());
+        return eventNameForChange(before.json(), current.json())
+                .or(() -> isSafeAgain ? Optional.of("state") : Optional.empty());
     }
 
     @Override
@@ -77,7 +78,8 @@ final class ShardEventSource implements EventStream.Source {
             return Optional.of("shards");
         }
         String state = current.getString("state");
-        return state.equals(before.getString("state")) && current.getInteger("of").equals(before.getInteger("of"))
+        return state.equals(before.getString("state"))
+                        && current.getInteger("of").equals(before.getInteger("of"))
                 ? Optional.empty()
                 : Optional.of(state.equals("NoQuorum") ? "no-quorum" : "state");
     }

@@ -33,7 +33,8 @@ final class ShardRoutes {
      */
     static void handlePoll(Call call, ShardState lock) {
         if (call.request().query() != null && call.query().contains("until")) {
-            String detail = "until is for mode Leader; " + usageHint(lock.shards().lock());
+            String detail =
+                    "until is for mode Leader; " + usageHint(lock.shards().lock());
             call.reject(new Problem(400, "Bad Request", detail).withCode(LOCK_HAS_SHARDS_CODE));
             return;
         }
@@ -48,7 +49,8 @@ final class ShardRoutes {
         if (isFinished || call.worker().isPresent()) {
             lock.pollIntervals().markReleasesShardsEarly();
         }
-        boolean acceptsShards = (wantsMore || othersWantMore) && lock.workers().stateMachine().acceptsShards();
+        boolean acceptsShards =
+                (wantsMore || othersWantMore) && lock.workers().stateMachine().acceptsShards();
         // Only a request without a worker id waits for the join, because a worker might be frozen by the time of the
         // response.
         if (lock.shards().asked(acceptsShards) && call.worker().isEmpty()) {
@@ -78,10 +80,12 @@ final class ShardRoutes {
 
     static void handleResign(Call call, ShardState lock) {
         RequestParams.parseQuery(call);
-        RequestParams body = RequestParams.parseBody(call, "{} or " + EXAMPLE_RELEASE_BODY, "shard", "fencingToken", "standDown");
+        RequestParams body =
+                RequestParams.parseBody(call, "{} or " + EXAMPLE_RELEASE_BODY, "shard", "fencingToken", "standDown");
         Optional<Long> shard = body.optionalLong("shard");
         Optional<Long> token = body.optionalLong("fencingToken");
-        Optional<Duration> standDown = body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN);
+        Optional<Duration> standDown =
+                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN);
         lock.pollIntervals().markReleasesShardsEarly();
         if (shard.isPresent() && token.isPresent()) {
             releaseShard(call, lock, shard.get(), token.get(), standDown);

@@ -29,7 +29,8 @@ final class ShardSelectors {
     }
 
     private static String rangeStart(int shard, int count) {
-        String digits = HASH_SPACE_SIZE.multiply(BigInteger.valueOf(shard))
+        String digits = HASH_SPACE_SIZE
+                .multiply(BigInteger.valueOf(shard))
                 .divide(BigInteger.valueOf(count))
                 .toString(16);
         return "0x" + "0".repeat(Math.max(0, HEX_DIGITS - digits.length())) + digits;

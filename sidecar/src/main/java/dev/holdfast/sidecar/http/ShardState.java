@@ -113,9 +113,10 @@ final class ShardState {
             return render(workers::grantAnonymousValidity, true, tryFinish);
         }
         WorkerHeaders worker = call.worker().get();
-        WorkerCoordinator.PollResponse polled =
-                workers.stateMachine().poll(new WorkerCoordinator.PollRequest(worker.id(), worker.tokens(), wantsMore, false));
-        boolean waitsToRejoin = wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
+        WorkerCoordinator.PollResponse polled = workers.stateMachine()
+                .poll(new WorkerCoordinator.PollRequest(worker.id(), worker.tokens(), wantsMore, false));
+        boolean waitsToRejoin =
+                wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
         return LockState.addTimingFields(
                 render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),
@@ -145,7 +146,8 @@ final class ShardState {
             Election election = elections.get(shard);
             Leadership leadership = view.apply(election);
             isStopping |= leadership instanceof Leadership.Stopping;
-            if (!(leadership instanceof Leadership.Leading leading) || leading.fencingToken() == finishedTokensByShard[shard]) {
+            if (!(leadership instanceof Leadership.Leading leading)
+                    || leading.fencingToken() == finishedTokensByShard[shard]) {
                 continue;
             }
             if (leading.handingOver() && tryFinish.test(election, leading.fencingToken())) {

@@ -116,7 +116,9 @@ public final class StopOnLossGuard {
      */
     synchronized void handOverShortLeases() {
         for (Election election : elections) {
-            if (!hasProbeSucceeded && election.leadership() instanceof Leadership.Leading leading && isValidityTooShort(leading)) {
+            if (!hasProbeSucceeded
+                    && election.leadership() instanceof Leadership.Leading leading
+                    && isValidityTooShort(leading)) {
                 log.atWarn()
                         .addKeyValue("lock", election.lock())
                         .addKeyValue("neededLeaseDuration", containerStopTimeout.multipliedBy(2))
@@ -209,7 +211,8 @@ public final class StopOnLossGuard {
                         why -> "holdfast.dev/on-lost: Stop failed the liveness probes, because " + why.reason())
                 .orElse("");
         try {
-            Files.writeString(terminationMessagePath, text, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
+            Files.writeString(
+                    terminationMessagePath, text, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
         } catch (IOException e) {
             log.atDebug().setCause(e).log("cannot write the termination message");
         }

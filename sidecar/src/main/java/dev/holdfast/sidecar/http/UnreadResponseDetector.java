@@ -122,7 +122,8 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         } else if (delayMillis > MAX_CHECK_DELAY_MILLIS) {
             context.close();
         } else {
-            context.executor().schedule(() -> pollForReset(context, 2 * delayMillis), delayMillis, TimeUnit.MILLISECONDS);
+            context.executor()
+                    .schedule(() -> pollForReset(context, 2 * delayMillis), delayMillis, TimeUnit.MILLISECONDS);
         }
     }
 

@@ -39,12 +39,14 @@ record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopB
         boolean hasTerminated =
                 !containers.isEmpty() && containers.stream().allMatch(state -> state.containsKey("terminated"));
         boolean isDown = !containers.isEmpty() && containers.stream().allMatch(ApplicationState::isDown);
-        boolean isInCrashLoopBackOff = isDown && containers.stream().anyMatch(state -> "CrashLoopBackOff".equals(waitingReason(state)));
+        boolean isInCrashLoopBackOff =
+                isDown && containers.stream().anyMatch(state -> "CrashLoopBackOff".equals(waitingReason(state)));
         return new ApplicationState(hasTerminated || isWithinGracePeriod(pod, date), isDown, isInCrashLoopBackOff);
     }
 
     static boolean isDown(JsonObject state) {
-        return state.containsKey("terminated") || (state.containsKey("waiting") && !STARTING_REASONS.contains(waitingReason(state)));
+        return state.containsKey("terminated")
+                || (state.containsKey("waiting") && !STARTING_REASONS.contains(waitingReason(state)));
     }
 
     /** Returns the reason why a container is waiting, with {@code ContainerCreating} as the default. */
@@ -54,7 +56,8 @@ record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopB
 
     private static boolean isWithinGracePeriod(JsonObject pod, Optional<String> date) {
         Optional<Instant> deletion = JsonFields.timestamp(JsonFields.objectAt(pod, "metadata"), "deletionTimestamp");
-        return deletion.flatMap(end -> JsonFields.parseDateHeader(date).map(now -> end.isAfter(now.plus(TIMESTAMP_ROUNDING_MARGIN))))
+        return deletion.flatMap(end ->
+                        JsonFields.parseDateHeader(date).map(now -> end.isAfter(now.plus(TIMESTAMP_ROUNDING_MARGIN))))
                 .orElse(false);
     }
 }

@@ -14,8 +14,9 @@ final class ConnectionFailures {
     private ConnectionFailures() {}
 
     static Optional<ConnectionFailure> mostCommon(List<FailureCause> causes) {
-        return ConnectionFailure.mostCommon(
-                causes.stream().flatMap(cause -> toReportedFailure(cause).stream()).toList());
+        return ConnectionFailure.mostCommon(causes.stream()
+                .flatMap(cause -> toReportedFailure(cause).stream())
+                .toList());
     }
 
     /**

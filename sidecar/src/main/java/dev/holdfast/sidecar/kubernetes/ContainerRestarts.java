@@ -35,7 +35,8 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
         Stream<JsonObject> otherSidecars = JsonFields.objectList(pod, "status", "initContainerStatuses").stream()
                 .filter(status -> JsonFields.hasField(status, "state", "running")
                         && !PodContract.SIDECAR.equals(status.getString("name")));
-        return new ContainerRestarts(Stream.concat(JsonFields.objectList(pod, "status", "containerStatuses").stream(), otherSidecars)
+        return new ContainerRestarts(Stream.concat(
+                        JsonFields.objectList(pod, "status", "containerStatuses").stream(), otherSidecars)
                 .map(status -> new PreviousRun(
                         JsonFields.timestamp(JsonFields.objectAt(status, "lastState", "terminated"), "startedAt"),
                         JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt")

@@ -53,7 +53,9 @@ public enum ContainersPhase {
         }
         boolean isNew = running.stream()
                 .anyMatch(status -> isShorterThan(
-                        MIN_UPTIME, JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt"), now));
+                        MIN_UPTIME,
+                        JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt"),
+                        now));
         return isNew ? NEW : STEADY;
     }
 
@@ -64,7 +66,9 @@ public enum ContainersPhase {
                 ? ApplicationState.isDown(JsonFields.objectAt(status, "state"))
                 : status.getInteger("restartCount", 0) > 0
                         && isShorterThan(
-                                BACKOFF_RESET_UPTIME, JsonFields.timestamp(last, "startedAt"), JsonFields.timestamp(last, "finishedAt"));
+                                BACKOFF_RESET_UPTIME,
+                                JsonFields.timestamp(last, "startedAt"),
+                                JsonFields.timestamp(last, "finishedAt"));
     }
 
     private static boolean isTerminatedForGood(JsonObject status, String restartPolicy) {

@@ -44,7 +44,8 @@ final class DeniedAnnotations {
         }
         JsonObject allowed = new JsonObject();
         annotations.forEach(each -> {
-            if (!deniedValues.containsKey(each.getKey()) || !Objects.equals(deniedValues.get(each.getKey()), each.getValue())) {
+            if (!deniedValues.containsKey(each.getKey())
+                    || !Objects.equals(deniedValues.get(each.getKey()), each.getValue())) {
                 allowed.put(each.getKey(), each.getValue());
             }
         });

@@ -63,7 +63,8 @@ record PodCondition(
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
             when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
-            case Leadership.Following(var holder) -> unmetConditionReport(election).watching(holder.map(Holder::pod));
+            case Leadership.Following(var holder) ->
+                unmetConditionReport(election).watching(holder.map(Holder::pod));
             case Leadership.NoQuorum _ -> noQuorumReport(election);
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
@@ -120,13 +121,15 @@ record PodCondition(
         return switch (shards.participation()) {
             case Participation.Absent _ -> CandidateReport.notAsking(shards.lock());
             case Participation.Joining _, Participation.Enlisted _ -> CandidateReport.withoutShard(shardCount);
-            case Participation.OtherCount(String pod, int other) -> CandidateReport.otherShardCount(pod, other, shardCount);
+            case Participation.OtherCount(String pod, int other) ->
+                CandidateReport.otherShardCount(pod, other, shardCount);
         };
     }
 
     static PodCondition held(String lock, ShardReport shards, Set<Flag> flags, int nextShardCount) {
-        String message =
-                ConditionMessage.of(lock, shards, flags).readyFor(nextShardCount).text();
+        String message = ConditionMessage.of(lock, shards, flags)
+                .readyFor(nextShardCount)
+                .text();
         return new PodCondition(lock, true, ConditionReasons.HELD, message, 0, 0, shards);
     }
 

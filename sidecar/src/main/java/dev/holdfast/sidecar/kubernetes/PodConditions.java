@@ -173,7 +173,9 @@ public final class PodConditions implements OwnPod {
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void maintainCondition(Shards shards) {
-        maintainCondition(shards.lock(), () -> PodCondition.of(shards, flagsOf(shards), nextShardCounts.getOrDefault(shards.lock(), 0)));
+        maintainCondition(
+                shards.lock(),
+                () -> PodCondition.of(shards, flagsOf(shards), nextShardCounts.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -371,7 +373,8 @@ public final class PodConditions implements OwnPod {
 
     private void resync(long now) {
         nextResyncAtNanos = now + RESYNC_INTERVAL.toNanos();
-        boolean isAnythingHeld = desiredConditions.values().stream().anyMatch(PodCondition::held) || holdsKeys.getAsBoolean();
+        boolean isAnythingHeld =
+                desiredConditions.values().stream().anyMatch(PodCondition::held) || holdsKeys.getAsBoolean();
         if (needsResend || isAnythingHeld || applicationDownSinceNanos != NEVER) {
             needsResend = false;
             mustSend = true;
@@ -440,7 +443,8 @@ public final class PodConditions implements OwnPod {
         request.conditions.forEach(condition -> appliedConditions.remove(condition.lock()));
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
-                if (Objects.equals(pendingMayStartValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                if (Objects.equals(
+                        pendingMayStartValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
                     pendingMayStartValue = null;
                 }
                 readers.onResponse(pod);
@@ -477,7 +481,8 @@ public final class PodConditions implements OwnPod {
                 if (mayHaveChanged) {
                     scheduleResend();
                 }
-                if (elapsedNanos() - applicationCheckedAtNanos >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) { // One failed request is no outage.
+                if (elapsedNanos() - applicationCheckedAtNanos
+                        >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) { // One failed request is no outage.
                     updateApplicationState(ASSUMED_RUNNING);
                 }
             }
@@ -515,7 +520,8 @@ public final class PodConditions implements OwnPod {
             log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
         }
         if (isDownNow && !isApplicationDown) {
-            nextResyncAtNanos = Math.min(nextResyncAtNanos, now + RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
+            nextResyncAtNanos =
+                    Math.min(nextResyncAtNanos, now + RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
         }
         if (isDownNow || isApplicationDown) {
             environment.after(0, () -> applicationRunningListener.accept(!isDownNow));
@@ -529,5 +535,8 @@ public final class PodConditions implements OwnPod {
      * @param isFinalPatch whether it was sent after {@link #stop}
      */
     private record InFlightPatch(
-            List<PodCondition> conditions, JsonObject annotations, boolean isFinalPatch, CompletableFuture<PatchResult> result) {}
+            List<PodCondition> conditions,
+            JsonObject annotations,
+            boolean isFinalPatch,
+            CompletableFuture<PatchResult> result) {}
 }

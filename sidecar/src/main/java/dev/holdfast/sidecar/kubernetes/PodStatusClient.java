@@ -73,7 +73,8 @@ final class PodStatusClient {
                         // just when its application sends requests.
                         .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
                         .setConnectTimeout((int) REQUEST_TIMEOUT.toMillis()),
-                new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int) POOL_CLEANUP_INTERVAL.toMillis()));
+                new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int)
+                        POOL_CLEANUP_INTERVAL.toMillis()));
         this.options = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
                 .setHost(bracketIfIpv6(pod.apiHost()))
@@ -110,12 +111,15 @@ final class PodStatusClient {
                 long timer = vertx.setTimer(
                         REQUEST_TIMEOUT.toMillis(),
                         _ -> answer.complete(new PatchResult.Failed(
-                                PatchResult.NO_HTTP_STATUS, "no answer within " + REQUEST_TIMEOUT.toSeconds() + " s", true)));
+                                PatchResult.NO_HTTP_STATUS,
+                                "no answer within " + REQUEST_TIMEOUT.toSeconds() + " s",
+                                true)));
                 answer.thenRun(() -> vertx.cancelTimer(timer));
-                openRequest().recover(this::retryWithAllKeyExchangeGroups)
+                openRequest()
+                        .recover(this::retryWithAllKeyExchangeGroups)
                         .onSuccess(request -> send(request, body, answer))
-                        .onFailure(
-                                failure -> answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), false)));
+                        .onFailure(failure -> answer.complete(
+                                new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), false)));
             });
         } catch (RejectedExecutionException _) {
             // The event loop has shut down, because the process is exiting. The future stays incomplete, so no further
@@ -173,10 +177,11 @@ final class PodStatusClient {
         }
         Future<PatchResult> received = request.send(body)
                 .compose(response -> response.body()
-                        .map(text ->
-                                parseResponse(response.statusCode(), Optional.ofNullable(response.getHeader("Date")), text)));
+                        .map(text -> parseResponse(
+                                response.statusCode(), Optional.ofNullable(response.getHeader("Date")), text)));
         received.onSuccess(answer::complete)
-                .onFailure(failure -> answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), true)));
+                .onFailure(failure ->
+                        answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), true)));
         answer.thenRun(() -> {
             if (!received.isComplete()) {
                 request.reset();

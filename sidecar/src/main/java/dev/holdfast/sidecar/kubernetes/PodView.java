@@ -28,7 +28,15 @@ public record PodView(
 
     /** The snapshot that stands for a pod that no longer exists. */
     public static final PodView GONE = new PodView(
-            ContainersPhase.WAITING, false, true, new TerminationState.ForceDeleted(), "", true, 0, ContainerRestarts.NONE, ContainerCreationGate.UNSTOPPABLE);
+            ContainersPhase.WAITING,
+            false,
+            true,
+            new TerminationState.ForceDeleted(),
+            "",
+            true,
+            0,
+            ContainerRestarts.NONE,
+            ContainerCreationGate.UNSTOPPABLE);
 
     private static final String SIDECAR_CONTAINER_NAME = "holdfast";
 
@@ -91,15 +99,18 @@ public record PodView(
      */
     static PodView of(JsonObject pod, Optional<String> date) {
         List<JsonObject> statuses = JsonFields.objectList(pod, "status", "containerStatuses");
-        String image = findSidecar(JsonFields.objectList(pod, "spec", "initContainers")).getString("image", "");
+        String image = findSidecar(JsonFields.objectList(pod, "spec", "initContainers"))
+                .getString("image", "");
         return new PodView(
                 ContainersPhase.of(pod, JsonFields.parseDateHeader(date)),
                 hasCondition(pod, "ContainersReady"),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 terminationState(pod),
                 image,
-                !image.equals(JsonFields.objectAt(pod, "metadata", "annotations").getString(CANNOT_RESUME_ANNOTATION)),
-                findSidecar(JsonFields.objectList(pod, "status", "initContainerStatuses")).getInteger("restartCount", 0),
+                !image.equals(
+                        JsonFields.objectAt(pod, "metadata", "annotations").getString(CANNOT_RESUME_ANNOTATION)),
+                findSidecar(JsonFields.objectList(pod, "status", "initContainerStatuses"))
+                        .getInteger("restartCount", 0),
                 ContainerRestarts.of(pod),
                 creationGate(pod));
     }
@@ -113,7 +124,9 @@ public record PodView(
                     JsonFields.objectAt(pod, "metadata", "annotations").getString(PodContract.MAY_START_ANNOTATION, "");
             return mayStart.isEmpty() ? ContainerCreationGate.BLOCKED : ContainerCreationGate.ALLOWED;
         }
-        return !names.isEmpty() && names.getLast().equals(SIDECAR_CONTAINER_NAME) ? ContainerCreationGate.FOLLOWS_PROBE : ContainerCreationGate.UNSTOPPABLE;
+        return !names.isEmpty() && names.getLast().equals(SIDECAR_CONTAINER_NAME)
+                ? ContainerCreationGate.FOLLOWS_PROBE
+                : ContainerCreationGate.UNSTOPPABLE;
     }
 
     private static boolean wasCreated(JsonObject status) {
@@ -136,10 +149,15 @@ public record PodView(
             boolean mayExceedGracePeriod = JsonFields.objectList(pod, "spec", "containers").stream()
                     .map(container -> JsonFields.objectAt(container, "lifecycle", "preStop"))
                     .anyMatch(hook -> !hook.isEmpty()
-                            && JsonFields.objectAt(hook, "sleep").getLong("seconds", gracePeriod) > gracePeriod - MIN_GRACE_PERIOD_SECONDS);
-            return gracePeriod < MIN_GRACE_PERIOD_SECONDS ? new TerminationState.ForceDeleted() : new TerminationState.Terminating(Duration.ofSeconds(gracePeriod), mayExceedGracePeriod);
+                            && JsonFields.objectAt(hook, "sleep").getLong("seconds", gracePeriod)
+                                    > gracePeriod - MIN_GRACE_PERIOD_SECONDS);
+            return gracePeriod < MIN_GRACE_PERIOD_SECONDS
+                    ? new TerminationState.ForceDeleted()
+                    : new TerminationState.Terminating(Duration.ofSeconds(gracePeriod), mayExceedGracePeriod);
         }
-        return hasCondition(pod, "DisruptionTarget") ? new TerminationState.EvictionPending() : new TerminationState.NotTerminating();
+        return hasCondition(pod, "DisruptionTarget")
+                ? new TerminationState.EvictionPending()
+                : new TerminationState.NotTerminating();
     }
 
     private static boolean hasCondition(JsonObject pod, String type) {

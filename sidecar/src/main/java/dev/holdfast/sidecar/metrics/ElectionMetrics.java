@@ -14,7 +14,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 final class ElectionMetrics {
 
     private static final String EMPTY_REASON_LABEL = "";
-    private static final List<String> STATE_LABELS = List.of("Starting", "Leading", "Following", "NoQuorum", "Stopping");
+    private static final List<String> STATE_LABELS =
+            List.of("Starting", "Leading", "Following", "NoQuorum", "Stopping");
     private static final List<String> EVENT_LABELS = List.of(
             "acquired", "at-risk", "recovered", "handing-over", "holder-changed", "no-quorum", "quorum-regained");
 
@@ -34,7 +35,8 @@ final class ElectionMetrics {
                 "holdfast_lock_held_elsewhere",
                 "Whether this pod follows a holder in another cluster: 1 or 0",
                 callback -> elections.forEach(election -> election.cluster()
-                        .ifPresent(ownCluster -> callback.call(isHeldInOtherCluster(election, ownCluster) ? 1 : 0, election.lock()))),
+                        .ifPresent(ownCluster ->
+                                callback.call(isHeldInOtherCluster(election, ownCluster) ? 1 : 0, election.lock()))),
                 "lock");
         registry.gauge(
                 "holdfast_lock_holders",
@@ -50,8 +52,8 @@ final class ElectionMetrics {
         registry.gauge(
                 "holdfast_lock_valid_seconds",
                 "How long this pod holds the lock if it is not renewed any more",
-                callback ->
-                        elections.forEach(election -> callback.call(validitySeconds(election.leadership()), election.lock())),
+                callback -> elections.forEach(
+                        election -> callback.call(validitySeconds(election.leadership()), election.lock())),
                 "lock");
         registry.gauge(
                 "holdfast_lock_state",

@@ -90,7 +90,8 @@ final class LeaseMetrics {
     void initLockSeries(String lock) {
         waiters.initLabelValues(lock);
         resumedLeases.initLabelValues(lock);
-        List.of(waitDurations, handoverDurations, renewalLatencies, holdDurations).forEach(times -> times.initLabelValues(lock));
+        List.of(waitDurations, handoverDurations, renewalLatencies, holdDurations)
+                .forEach(times -> times.initLabelValues(lock));
         List.of("acquired", "held", "contended", "no-quorum", "cancelled")
                 .forEach(outcome -> acquisitions.initLabelValues(lock, outcome));
         List.of("renewed", "missed", "lost").forEach(outcome -> renewals.initLabelValues(lock, outcome));

@@ -83,7 +83,8 @@ public final class SidecarMetrics {
             registry.counter(
                     name,
                     "Redis nodes that this pod let vote while too few other Redis nodes were readable",
-                    callback -> forEachNode((set, nodeIndex, node) -> callback.call(node.recoveredByClock(), set, nodeIndex)),
+                    callback -> forEachNode(
+                            (set, nodeIndex, node) -> callback.call(node.recoveredByClock(), set, nodeIndex)),
                     "node_set",
                     "node");
         }

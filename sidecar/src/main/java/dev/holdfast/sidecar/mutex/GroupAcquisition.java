@@ -8,8 +8,8 @@ import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,7 +55,12 @@ final class GroupAcquisition {
      * @param locks the engine lock of each key, in the order of {@link KeyGroup#inAcquisitionOrder}
      */
     GroupAcquisition(
-            Redlock redlock, KeyLeaseRegistry keyLeaseRegistry, SequencedMap<Key, Lock> locks, AcquireOptions options, Caller caller, LeaseRegistrar registrar) {
+            Redlock redlock,
+            KeyLeaseRegistry keyLeaseRegistry,
+            SequencedMap<Key, Lock> locks,
+            AcquireOptions options,
+            Caller caller,
+            LeaseRegistrar registrar) {
         this.redlock = redlock;
         this.keyLeaseRegistry = keyLeaseRegistry;
         this.options = options;
@@ -95,7 +100,8 @@ final class GroupAcquisition {
 
     private void contend(KeyAcquisition keyAcquisition) {
         Duration left = options.waitTimeout().minusNanos(redlock.now().leastSince(startedAt));
-        currentContender = redlock.contend(keyAcquisition.lock, left.isNegative() ? Duration.ZERO : left, keyAcquisition);
+        currentContender =
+                redlock.contend(keyAcquisition.lock, left.isNegative() ? Duration.ZERO : left, keyAcquisition);
         currentContender.start();
     }
 
@@ -122,7 +128,9 @@ final class GroupAcquisition {
     private void watchKeysAfter(KeyAcquisition refused) {
         if (!isWatchingRemainingKeys) {
             isWatchingRemainingKeys = true;
-            keyAcquisitions.stream().skip(refused.index + 1L).forEach(keyAcquisition -> redlock.watch(keyAcquisition.lock));
+            keyAcquisitions.stream()
+                    .skip(refused.index + 1L)
+                    .forEach(keyAcquisition -> redlock.watch(keyAcquisition.lock));
         }
     }
 
@@ -141,11 +149,14 @@ final class GroupAcquisition {
 
     private void completeGroup() {
         isFinished = true;
-        KeyResumeState.GroupRef groupRef = new KeyResumeState.GroupRef(keyLeaseRegistry.newId(), keyAcquisitions.size());
+        KeyResumeState.GroupRef groupRef =
+                new KeyResumeState.GroupRef(keyLeaseRegistry.newId(), keyAcquisitions.size());
         List<KeyLease> members = new ArrayList<>();
         for (KeyAcquisition keyAcquisition : keyAcquisitions) {
             keyAcquisition.keyLease = registrar.register(
-                    keyAcquisition.key, keyLeaseRegistry.newResumeState(options, caller, Optional.of(groupRef)), Objects.requireNonNull(keyAcquisition.engineLease));
+                    keyAcquisition.key,
+                    keyLeaseRegistry.newResumeState(options, caller, Optional.of(groupRef)),
+                    Objects.requireNonNull(keyAcquisition.engineLease));
             members.add(keyAcquisition.keyLease);
         }
         KeyGroup group = keyLeaseRegistry.addGroup(groupRef.id(), members);

@@ -32,8 +32,8 @@ public final class KeyGroup implements Grant {
     KeyGroup(String id, List<KeyLease> members) {
         this.id = id;
         this.members = List.copyOf(members);
-        members.forEach(
-                member -> member.whenEnded().thenRun(() -> onMemberEnded(member.endReason().orElseThrow())));
+        members.forEach(member -> member.whenEnded()
+                .thenRun(() -> onMemberEnded(member.endReason().orElseThrow())));
     }
 
     /**
@@ -101,7 +101,9 @@ public final class KeyGroup implements Grant {
     public Optional<EndReason> endReason() {
         return endReason.isDone()
                 ? Optional.of(endReason.join())
-                : members.stream().flatMap(member -> member.endReason().stream()).findFirst();
+                : members.stream()
+                        .flatMap(member -> member.endReason().stream())
+                        .findFirst();
     }
 
     @Override
@@ -111,7 +113,8 @@ public final class KeyGroup implements Grant {
 
     @Override
     public CompletableFuture<Renewal> renew(Optional<Duration> newLeaseDuration) {
-        return applyToAllAndTakeWorst(member -> member.renew(newLeaseDuration), (one, other) -> one instanceof Renewal.Renewed ? other : one);
+        return applyToAllAndTakeWorst(
+                member -> member.renew(newLeaseDuration), (one, other) -> one instanceof Renewal.Renewed ? other : one);
     }
 
     @Override
@@ -123,7 +126,8 @@ public final class KeyGroup implements Grant {
                 member -> member.release(keepFor), BinaryOperator.<ReleaseResult>maxBy(Comparator.naturalOrder()));
     }
 
-    private <T> CompletableFuture<T> applyToAllAndTakeWorst(Function<KeyLease, CompletableFuture<T>> action, BinaryOperator<T> worse) {
+    private <T> CompletableFuture<T> applyToAllAndTakeWorst(
+            Function<KeyLease, CompletableFuture<T>> action, BinaryOperator<T> worse) {
         return members.stream()
                 .map(action)
                 .reduce((one, other) -> one.thenCombine(other, worse))

@@ -98,12 +98,19 @@ public final class KeyLease implements Grant {
      *
      * @param state the initial state of a new key, or the state that the previous process saved
      */
-    KeyLease(Lock lock, Supplier<Duration> maxLeaseDuration, Key key, KeyResumeState state, Lease lease, KeyLeaseRegistry keyLeaseRegistry) {
+    KeyLease(
+            Lock lock,
+            Supplier<Duration> maxLeaseDuration,
+            Key key,
+            KeyResumeState state,
+            Lease lease,
+            KeyLeaseRegistry keyLeaseRegistry) {
         this.maxLeaseDuration = maxLeaseDuration;
         this.maxHold = lock.maxHold();
         this.id = state.id();
         this.lockName = lock.name();
-        this.allowsMultipleHolders = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
+        this.allowsMultipleHolders =
+                lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
         this.key = key;
         this.options = state.options();
         this.caller = state.caller();
@@ -233,7 +240,9 @@ public final class KeyLease implements Grant {
 
     @Override
     public synchronized Optional<EndReason> endReason() {
-        return endReason == null && !validFor().isPositive() ? Optional.of(expiryReason()) : Optional.ofNullable(endReason);
+        return endReason == null && !validFor().isPositive()
+                ? Optional.of(expiryReason())
+                : Optional.ofNullable(endReason);
     }
 
     @Override
@@ -326,7 +335,17 @@ public final class KeyLease implements Grant {
 
     synchronized void save() {
         if (endReason == null) {
-            lease.save(new KeyResumeState(id, options, caller, acquiredAt, leaseDuration, renewedAt, isAcknowledged, handOverReason, group).serialize());
+            lease.save(new KeyResumeState(
+                            id,
+                            options,
+                            caller,
+                            acquiredAt,
+                            leaseDuration,
+                            renewedAt,
+                            isAcknowledged,
+                            handOverReason,
+                            group)
+                    .serialize());
         }
     }
 

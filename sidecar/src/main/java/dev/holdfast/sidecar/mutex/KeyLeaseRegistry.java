@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Base64;
@@ -80,7 +80,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      *
      * @param maxKeys how many keys may be held or waited for at once. {@link #endReason} remembers as many ended leases
      */
-    public KeyLeaseRegistry(Environment environment, Clock wallClock, BiConsumer<KeyLease, EndReason> onLeaseEnded, int maxKeys) {
+    public KeyLeaseRegistry(
+            Environment environment, Clock wallClock, BiConsumer<KeyLease, EndReason> onLeaseEnded, int maxKeys) {
         this.environment = environment;
         this.wallClock = wallClock;
         this.onLeaseEnded = onLeaseEnded;

@@ -73,8 +73,8 @@ record KeyResumeState(
         }
         boolean hasGroup = FORMAT_VERSION_WITH_GROUP.equals(requiredField(fields, "version"));
         if (!hasGroup && !FORMAT_VERSION.equals(requiredField(fields, "version"))) {
-            throw new IllegalArgumentException(
-                    "its note has version " + fields.get("version") + ", not " + FORMAT_VERSION + " or " + FORMAT_VERSION_WITH_GROUP);
+            throw new IllegalArgumentException("its note has version " + fields.get("version") + ", not "
+                    + FORMAT_VERSION + " or " + FORMAT_VERSION_WITH_GROUP);
         }
         try {
             return new KeyResumeState(
@@ -93,8 +93,9 @@ record KeyResumeState(
                             .filter(name -> !name.isEmpty())
                             .map(EndReason::valueOf),
                     hasGroup
-                            ? Optional.of(
-                                    new GroupRef(requiredField(fields, "group"), Integer.parseInt(requiredField(fields, "groupSize"))))
+                            ? Optional.of(new GroupRef(
+                                    requiredField(fields, "group"),
+                                    Integer.parseInt(requiredField(fields, "groupSize"))))
                             : Optional.empty());
         } catch (DateTimeException e) {
             throw new IllegalArgumentException("its note has an invalid duration", e);

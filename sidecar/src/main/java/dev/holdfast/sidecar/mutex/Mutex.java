@@ -66,7 +66,9 @@ public final class Mutex {
     public void applySettings(Lock updated) {
         redlock.check(updated);
         lock = updated;
-        keyLeaseRegistry.heldLeases().stream().filter(held -> held.lock().equals(updated.name())).forEach(held -> held.applySettings(updated));
+        keyLeaseRegistry.heldLeases().stream()
+                .filter(held -> held.lock().equals(updated.name()))
+                .forEach(held -> held.applySettings(updated));
     }
 
     /** Sets the maximum lease duration for later requests. A lease that is already held keeps its duration. */
@@ -151,7 +153,11 @@ public final class Mutex {
         Contender contender = redlock.contend(keyLock, options.waitTimeout(), new AcquisitionListener(acquisition -> {
             decided.set(true);
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                KeyLease held = registerLease(settingsAtRequest, key, keyLeaseRegistry.newResumeState(options, caller, Optional.empty()), lease);
+                KeyLease held = registerLease(
+                        settingsAtRequest,
+                        key,
+                        keyLeaseRegistry.newResumeState(options, caller, Optional.empty()),
+                        lease);
                 completeAcquisition(held, result);
                 return held;
             }
@@ -189,7 +195,12 @@ public final class Mutex {
             locks.put(key, keyLock);
         }
         return new GroupAcquisition(
-                        redlock, keyLeaseRegistry, locks, options, caller, (key, state, lease) -> registerLease(settingsAtRequest, key, state, lease))
+                        redlock,
+                        keyLeaseRegistry,
+                        locks,
+                        options,
+                        caller,
+                        (key, state, lease) -> registerLease(settingsAtRequest, key, state, lease))
                 .start();
     }
 
@@ -241,14 +252,15 @@ public final class Mutex {
         try {
             Key key = Key.fromEncoded(encodedKey);
             KeyResumeState state = KeyResumeState.parse(saved.note());
-            Contender contender =
-                    redlock.resume(engineLockFor(key, saved.leaseDuration()), saved.slot(), new AcquisitionListener(result -> {
+            Contender contender = redlock.resume(
+                    engineLockFor(key, saved.leaseDuration()), saved.slot(), new AcquisitionListener(result -> {
                         if (!(result instanceof Acquisition.Acquired(var lease))) {
                             keyLeaseRegistry.releasePermit();
                             resumed.complete(false);
                             return null;
                         }
-                        KeyLease held = new KeyLease(settings, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
+                        KeyLease held =
+                                new KeyLease(settings, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
                         keyLeaseRegistry.addResumed(held);
                         held.scheduleDeadline();
                         held.resume();
@@ -274,8 +286,8 @@ public final class Mutex {
     private Lock engineLockFor(Key key, Duration leaseDuration) {
         Lock settings = lock;
         String name = settings.name() + '/' + key.encoded(); // The engine checks the name's length.
-        return BadRequestException.wrapValidation(
-                () -> new Lock(name, leaseDuration, settings.lockDelay(), settings.maxHold(), settings.holders(), false));
+        return BadRequestException.wrapValidation(() ->
+                new Lock(name, leaseDuration, settings.lockDelay(), settings.maxHold(), settings.holders(), false));
     }
 
     /** Turns an acquisition's result into a {@link KeyLease}, and forwards the later lease events to it. */

@@ -137,7 +137,9 @@ final class PodPriorityWatch implements PodWatch {
     private void updatePriority() {
         Standing updated = isPodTerminating
                 ? Standing.LEAVING
-                : containerState == ContainersPhase.FAILING ? Standing.FAILING : isKnownToWork ? Standing.WORKS : Standing.STARTING;
+                : containerState == ContainersPhase.FAILING
+                        ? Standing.FAILING
+                        : isKnownToWork ? Standing.WORKS : Standing.STARTING;
         if (updated != priority) {
             priority = updated;
             log.atInfo()
@@ -151,7 +153,9 @@ final class PodPriorityWatch implements PodWatch {
     private void schedulePodRead() {
         podReadTimer.cancel();
         if (containerState != ContainersPhase.STEADY) {
-            podReadTimer = environment.after(minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING : MAX_POD_READ_DELAY), this::readPodAndBackOff);
+            podReadTimer = environment.after(
+                    minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING : MAX_POD_READ_DELAY),
+                    this::readPodAndBackOff);
         }
     }
 
@@ -185,9 +189,10 @@ final class PodPriorityWatch implements PodWatch {
      * terminating pod keeps its locks, because its application may need them to finish.
      */
     private void yieldLocksIfNotWorking() {
-        boolean isGracePeriodOver =
-                containerState != ContainersPhase.NEW && HOLDER_CHECK_INTERVAL.multipliedBy(checksWhileHolding).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
-        if (heldLockCount > 0 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
+        boolean isGracePeriodOver = containerState != ContainersPhase.NEW
+                && HOLDER_CHECK_INTERVAL.multipliedBy(checksWhileHolding).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
+        if (heldLockCount > 0
+                && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
             yieldLocks.run();
         }
     }

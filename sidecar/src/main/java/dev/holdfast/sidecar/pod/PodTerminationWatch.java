@@ -99,7 +99,8 @@ public final class PodTerminationWatch {
     /** Records a call of the sidecar's {@code preStop} hook, and reads the pod to verify it. */
     public synchronized void onPreStopHook() {
         unverifiedPreStopAt = environment.now();
-        if (unverifiedPreStopAt.leastSince(lastVerifiedAt) > MAX_POD_READ_BACKOFF.multipliedBy(2).toNanos()) {
+        if (unverifiedPreStopAt.leastSince(lastVerifiedAt)
+                > MAX_POD_READ_BACKOFF.multipliedBy(2).toNanos()) {
             podReadBackoff = INITIAL_POD_READ_BACKOFF;
         }
         if (!isVerifyingPreStop) {
@@ -121,7 +122,9 @@ public final class PodTerminationWatch {
             unverifiedPreStopAt = null;
         }
         environment.after(podReadBackoff.toNanos(), this::verifyPendingPreStop);
-        podReadBackoff = podReadBackoff.compareTo(MAX_POD_READ_BACKOFF) < 0 ? podReadBackoff.multipliedBy(2) : MAX_POD_READ_BACKOFF;
+        podReadBackoff = podReadBackoff.compareTo(MAX_POD_READ_BACKOFF) < 0
+                ? podReadBackoff.multipliedBy(2)
+                : MAX_POD_READ_BACKOFF;
     }
 
     private synchronized void onPodUpdate(PodView view) {
@@ -131,13 +134,15 @@ public final class PodTerminationWatch {
         hasNewImage = !view.sidecarImage().equals(initialSidecarImage);
         isSidecarReplaced = fate instanceof TerminationState.NotTerminating && hasNewImage && view.canResumeLeases();
         Duration timeFromPreStopToKill = switch (fate) {
-            case TerminationState.Terminating(var grace, var mayOverrun) -> grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_HOOK_OVERRUN : MAX_KILL_DELAY);
+            case TerminationState.Terminating(var grace, var mayOverrun) ->
+                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_HOOK_OVERRUN : MAX_KILL_DELAY);
             case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
         if (unverifiedPreStopAt != null && timeFromPreStopToKill != null) {
             Tick called = unverifiedPreStopAt;
-            timeUntilKill = () -> timeFromPreStopToKill.minusNanos(environment.now().mostSince(called));
+            timeUntilKill =
+                    () -> timeFromPreStopToKill.minusNanos(environment.now().mostSince(called));
             Duration left = timeUntilKill.get();
             unverifiedPreStopAt = null;
             log.atInfo().addKeyValue("killedIn", left).log("this pod ends");
@@ -156,7 +161,10 @@ public final class PodTerminationWatch {
      */
     public CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasRequestedRestart) {
         return fate() instanceof TerminationState.NotTerminating
-                ? pod.read().thenApply(view -> isSidecarReplaced() || (hasRequestedRestart && view.terminationState() instanceof TerminationState.NotTerminating))
+                ? pod.read()
+                        .thenApply(view -> isSidecarReplaced()
+                                || (hasRequestedRestart
+                                        && view.terminationState() instanceof TerminationState.NotTerminating))
                 : CompletableFuture.completedFuture(false);
     }
 
@@ -197,7 +205,8 @@ public final class PodTerminationWatch {
     Duration maxRuntimeAfterSigterm(boolean worksWithoutPolling) {
         return switch (fate()) {
             case TerminationState.NotTerminating _ -> Duration.ZERO;
-            case TerminationState.Terminating(var _, var mayOverrun) -> mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_HOOK_OVERRUN : MAX_KILL_DELAY;
+            case TerminationState.Terminating(var _, var mayOverrun) ->
+                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_HOOK_OVERRUN : MAX_KILL_DELAY;
             case TerminationState.EvictionPending _ -> MAX_KILL_DELAY;
             case TerminationState.ForceDeleted _ -> MAX_KILL_DELAY_AFTER_FORCE_DELETE;
         };
@@ -208,8 +217,8 @@ public final class PodTerminationWatch {
      * past the deadline that the Redis nodes were given.
      */
     public synchronized Duration timeUntilRelease(Tick sigtermAt, boolean worksWithoutPolling) {
-        Duration left =
-                maxRuntimeAfterSigterm(worksWithoutPolling).minusNanos(environment.now().leastSince(sigtermAt));
+        Duration left = maxRuntimeAfterSigterm(worksWithoutPolling)
+                .minusNanos(environment.now().leastSince(sigtermAt));
         if (!worksWithoutPolling && timeUntilKill != null) {
             left = Collections.min(List.of(left, timeUntilKill.get()));
         }

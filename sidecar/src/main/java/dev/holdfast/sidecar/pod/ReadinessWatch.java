@@ -56,8 +56,11 @@ public final class ReadinessWatch {
         podReadTimer.cancel();
         hasBeenReady = view.isReady();
         onReadiness.accept(hasBeenReady);
-        if (view.containers() == ContainersPhase.STEADY && podReadCount < MAX_POD_READS && isReadinessAwaited.getAsBoolean()) {
-            podReadTimer = environment.after(POD_READ_DELAY_INCREMENT.multipliedBy(++podReadCount).toNanos(), pod::read);
+        if (view.containers() == ContainersPhase.STEADY
+                && podReadCount < MAX_POD_READS
+                && isReadinessAwaited.getAsBoolean()) {
+            podReadTimer = environment.after(
+                    POD_READ_DELAY_INCREMENT.multipliedBy(++podReadCount).toNanos(), pod::read);
         }
     }
 }

@@ -27,7 +27,8 @@ record StartAlways() implements StartPolicy {
         if (leaders.isEmpty()) {
             return new PodWatch() {};
         }
-        PodPriorityWatch podPriorityWatch = new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
+        PodPriorityWatch podPriorityWatch =
+                new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
         leaders.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
                 podPriorityWatch.onLockHeldChanged(event instanceof ElectionEvent.Acquired);
@@ -45,7 +46,8 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public Optional<String> startupBlockReason(Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
+    public Optional<String> startupBlockReason(
+            Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
         return noQuorumReason.get();
     }
 

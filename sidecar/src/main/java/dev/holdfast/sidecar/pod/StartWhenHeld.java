@@ -35,8 +35,13 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
             List<Election> leaders,
             Consumer<Standing> onPriority,
             Optional<Path> restartMarkerFile) {
-        return restartMarkerFile.<PodWatch>map(file -> new UnstartedHolderWatch(
-                        environment, pod, new UnstartedHolderWatch.ElectionPodLocks(leaders, onPriority), file, wasStartBlockedAtLaunch))
+        return restartMarkerFile
+                .<PodWatch>map(file -> new UnstartedHolderWatch(
+                        environment,
+                        pod,
+                        new UnstartedHolderWatch.ElectionPodLocks(leaders, onPriority),
+                        file,
+                        wasStartBlockedAtLaunch))
                 .orElseGet(() -> new PodWatch() {});
     }
 
@@ -69,7 +74,8 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
     }
 
     @Override
-    public Optional<String> startupBlockReason(Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
+    public Optional<String> startupBlockReason(
+            Optional<String> noLocksReason, Supplier<Optional<String>> noQuorumReason) {
         return noLocksReason;
     }
 

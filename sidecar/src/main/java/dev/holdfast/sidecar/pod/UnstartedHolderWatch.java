@@ -45,7 +45,8 @@ final class UnstartedHolderWatch implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    private static final String CANNOT_START_MESSAGE = "no container of this pod can be created, so it lets another pod hold its locks";
+    private static final String CANNOT_START_MESSAGE =
+            "no container of this pod can be created, so it lets another pod hold its locks";
     private static final Duration POD_POLL_INTERVAL = Duration.ofSeconds(4);
 
     /**
@@ -58,7 +59,8 @@ final class UnstartedHolderWatch implements PodWatch {
      * How long a restarted sidecar must have run before it requests another restart. With less uptime, the kubelet
      * would apply its crash loop backoff, and the leases would expire meanwhile.
      */
-    private static final Duration MIN_UPTIME_BETWEEN_RESTARTS = Duration.ofMinutes(10).plusSeconds(30);
+    private static final Duration MIN_UPTIME_BETWEEN_RESTARTS =
+            Duration.ofMinutes(10).plusSeconds(30);
 
     private final Environment environment;
     private final OwnPod pod;
@@ -137,7 +139,12 @@ final class UnstartedHolderWatch implements PodWatch {
      * @param restartMarkerFile the path of the marker file, which survives a sidecar restart
      * @param wasStartBlockedAtLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
      */
-    UnstartedHolderWatch(Environment environment, OwnPod pod, PodLocks locks, Path restartMarkerFile, boolean wasStartBlockedAtLaunch) {
+    UnstartedHolderWatch(
+            Environment environment,
+            OwnPod pod,
+            PodLocks locks,
+            Path restartMarkerFile,
+            boolean wasStartBlockedAtLaunch) {
         this.wasStartBlockedAtLaunch = wasStartBlockedAtLaunch;
         this.environment = environment;
         this.pod = pod;
@@ -175,7 +182,8 @@ final class UnstartedHolderWatch implements PodWatch {
     private synchronized void onPodUpdate(PodView view) {
         podReadTimer.cancel();
         wasContainerCreated |= view.hasCreatedContainer();
-        if (restartCountAtRequest.isPresent() && (wasContainerCreated || view.sidecarRestartCount() > restartCountAtRequest.getAsInt())) {
+        if (restartCountAtRequest.isPresent()
+                && (wasContainerCreated || view.sidecarRestartCount() > restartCountAtRequest.getAsInt())) {
             finishRestartRequest(view.creationGate());
         } else if (wasContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
@@ -202,7 +210,8 @@ final class UnstartedHolderWatch implements PodWatch {
      */
     private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
         restartCountAtRequest = OptionalInt.empty();
-        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE || (containerCreationGate == ContainerCreationGate.BLOCKED && wasStartBlockedAtLaunch);
+        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE
+                || (containerCreationGate == ContainerCreationGate.BLOCKED && wasStartBlockedAtLaunch);
         if (!restartMarkerFile.toFile().delete() || wasContainerCreated || !isStopped) {
             isFailingStartupProbe = false;
         } else {
@@ -218,8 +227,11 @@ final class UnstartedHolderWatch implements PodWatch {
             return;
         }
         failingSince = failingSince == null ? now : failingSince;
-        boolean restartsAtOnce = view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > MIN_UPTIME_BETWEEN_RESTARTS.toNanos();
-        if (!isFailingLivenessProbe && restartsAtOnce && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
+        boolean restartsAtOnce =
+                view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > MIN_UPTIME_BETWEEN_RESTARTS.toNanos();
+        if (!isFailingLivenessProbe
+                && restartsAtOnce
+                && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
             locks.isBetterCandidateWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> requestRestart(view));
@@ -238,7 +250,9 @@ final class UnstartedHolderWatch implements PodWatch {
             isFailingLivenessProbe = !wasContainerCreated;
             log.warn("{}; failing the liveness probe, so that the kubelet restarts this sidecar", CANNOT_START_MESSAGE);
         } catch (IOException e) {
-            log.atWarn().addKeyValue("reason", e.toString()).log("cannot write {}, so this pod keeps its locks", restartMarkerFile);
+            log.atWarn()
+                    .addKeyValue("reason", e.toString())
+                    .log("cannot write {}, so this pod keeps its locks", restartMarkerFile);
         }
     }
 }

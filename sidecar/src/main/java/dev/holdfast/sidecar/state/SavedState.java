@@ -45,9 +45,10 @@ public final class SavedState {
             log.info("leases are not saved, because neither HOLDFAST_SHARED_MEMORY nor HOLDFAST_STATE is set");
         }
         sharedMemoryFiles.ifPresent(memory -> memory.deleteAbandonedFiles(wallClock.instant()));
-        this.savedLeases = volumeDirectory.flatMap(directory -> SavedLeases.open(directory, log::warn))
-                .or(() -> sharedMemoryFiles.flatMap(memory ->
-                        SavedLeases.openShared(memory.leaseFile(), SharedMemoryFiles.leaseFileBytesFor(config.locks()), log::warn)));
+        this.savedLeases = volumeDirectory
+                .flatMap(directory -> SavedLeases.open(directory, log::warn))
+                .or(() -> sharedMemoryFiles.flatMap(memory -> SavedLeases.openShared(
+                        memory.leaseFile(), SharedMemoryFiles.leaseFileBytesFor(config.locks()), log::warn)));
     }
 
     /**
@@ -64,7 +65,8 @@ public final class SavedState {
     }
 
     private Optional<Path> resolveStateFile(String inVolume, Function<SharedMemoryFiles, Path> inSharedMemory) {
-        return volumeDirectory.map(directory -> directory.resolve(inVolume))
+        return volumeDirectory
+                .map(directory -> directory.resolve(inVolume))
                 .or(() -> sharedMemoryFiles.map(inSharedMemory))
                 .filter(_ -> savedLeases.isPresent());
     }

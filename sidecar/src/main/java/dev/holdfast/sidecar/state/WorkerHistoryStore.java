@@ -64,7 +64,9 @@ public final class WorkerHistoryStore {
         try (InputStream in = Files.newInputStream(path)) {
             List<String> lines =
                     new String(in.readNBytes(MAX_FILE_BYTES), UTF_8).lines().toList();
-            lines.stream().filter(line -> !line.endsWith(ONCE_SUFFIX)).forEach(lock -> histories.put(lock, History.LASTING));
+            lines.stream()
+                    .filter(line -> !line.endsWith(ONCE_SUFFIX))
+                    .forEach(lock -> histories.put(lock, History.LASTING));
             histories.replaceAll((lock, history) -> lines.contains(lock + ONCE_SUFFIX) ? History.ONCE : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
@@ -75,8 +77,8 @@ public final class WorkerHistoryStore {
     private synchronized void write(Path path) {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();
-        histories.forEach(
-                (lock, history) -> text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE_SUFFIX + '\n' : "")));
+        histories.forEach((lock, history) ->
+                text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE_SUFFIX + '\n' : "")));
         try {
             Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {

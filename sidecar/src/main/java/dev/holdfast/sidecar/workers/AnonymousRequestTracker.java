@@ -12,7 +12,8 @@ final class AnonymousRequestTracker {
     /**
      * Demand is steady once one request has been open this long, or {@link #MIN_REQUESTS_FOR_STEADY_DEMAND} requests span this time.
      */
-    private static final long STEADY_DEMAND_THRESHOLD_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long STEADY_DEMAND_THRESHOLD_NANOS =
+            Duration.ofSeconds(10).toNanos();
 
     private static final int MIN_REQUESTS_FOR_STEADY_DEMAND = 3;
 
@@ -46,7 +47,8 @@ final class AnonymousRequestTracker {
         }
         hasSeenRequest = true;
         requestsInSeries = Math.min(requestsInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
-        isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND && now - seriesStartNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+        isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
+                && now - seriesStartNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
         if (openRequests++ == 0) {
             openSinceNanos = now;
         }
@@ -59,7 +61,9 @@ final class AnonymousRequestTracker {
     }
 
     Demand demand(long now) {
-        boolean keepsAsking = isDemandSteady ? !hasSeriesEnded(now) : openRequests > 0 && now - openSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+        boolean keepsAsking = isDemandSteady
+                ? !hasSeriesEnded(now)
+                : openRequests > 0 && now - openSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
         return keepsAsking ? Demand.STEADY : hasSeenRequest ? Demand.OCCASIONAL : Demand.NONE;
     }
 

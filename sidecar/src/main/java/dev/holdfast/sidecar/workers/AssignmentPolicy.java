@@ -23,7 +23,8 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether the polling worker gets more validity for a term that is already assigned to it. */
-    default boolean mayExtendValidity(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+    default boolean mayExtendValidity(
+            WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return true;
     }
 
@@ -31,7 +32,8 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
      * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
      * worker has run out. The replacement of a crashed worker does not need this permission.
      */
-    default boolean mayContinueLapsedTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+    default boolean mayContinueLapsedTerm(
+            WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return false;
     }
 

@@ -28,7 +28,8 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
      * moves like the shard of an unresponsive worker.
      */
     @Override
-    public boolean mayExtendValidity(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+    public boolean mayExtendValidity(
+            WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         boolean isBlockedByHungRound = workerCoordinator.hasHungRound(pollRequest.workerId())
                 && !WorkerCoordinator.isListedInPoll(assignment, pollRequest)
                 && host.now() - assignment.assignedAtNanos > WorkerCoordinator.WORKER_GRACE_PERIOD_NANOS

@@ -31,7 +31,8 @@ final class ShardBackOff {
      * How long before a failure another pod must have joined for its health to rule out a shared outage. A newer pod
      * may simply have missed the outage.
      */
-    private static final long MIN_HEALTHY_PEER_AGE_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long MIN_HEALTHY_PEER_AGE_NANOS =
+            Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
@@ -62,7 +63,9 @@ final class ShardBackOff {
         long clientRetryAtNanos() {
             return failedAtNanos
                     + Math.clamp(
-                            Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(), PEER_HEAD_START_NANOS, MAX_CLIENT_BACKOFF_NANOS);
+                            Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(),
+                            PEER_HEAD_START_NANOS,
+                            MAX_CLIENT_BACKOFF_NANOS);
         }
     }
 
@@ -75,7 +78,9 @@ final class ShardBackOff {
         Duration startOrContinue() {
             long now = host.now();
             if (now >= endNanos) {
-                lengthNanos = now - endNanos > MAX_BACKOFF_NANOS ? MIN_BACKOFF_NANOS : Math.clamp(2 * lengthNanos, MIN_BACKOFF_NANOS, MAX_BACKOFF_NANOS);
+                lengthNanos = now - endNanos > MAX_BACKOFF_NANOS
+                        ? MIN_BACKOFF_NANOS
+                        : Math.clamp(2 * lengthNanos, MIN_BACKOFF_NANOS, MAX_BACKOFF_NANOS);
                 endNanos = now + lengthNanos;
             }
             return Duration.ofNanos(endNanos - now);
@@ -111,7 +116,11 @@ final class ShardBackOff {
     void onFailure(String worker, int shard, long assignedAtNanos) {
         long now = host.now();
         Failure before = lastFailureByShard.get(shard);
-        int repeatCount = before != null && now - before.failedAtNanos < MAX_BACKOFF_NANOS && now - assignedAtNanos < MIN_BACKOFF_NANOS ? before.repeatCount + 1 : 0;
+        int repeatCount = before != null
+                        && now - before.failedAtNanos < MAX_BACKOFF_NANOS
+                        && now - assignedAtNanos < MIN_BACKOFF_NANOS
+                ? before.repeatCount + 1
+                : 0;
         previousFailureByShard.compute(shard, (_, _) -> before);
         lastFailureByShard.put(shard, new Failure(worker, now, repeatCount));
         // Report this pod as failing only if most of its shards fail. An occasional error or a poison message is not an
@@ -131,9 +140,10 @@ final class ShardBackOff {
         for (int shard : List.copyOf(lastFailureByShard.keySet())) {
             lastFailureByShard.computeIfPresent(
                     shard,
-                    (_, last) -> last.workerId.equals(worker) && host.now() - last.failedAtNanos < STOP_NOTICE_WINDOW_NANOS
-                            ? previousFailureByShard.remove(shard)
-                            : last);
+                    (_, last) ->
+                            last.workerId.equals(worker) && host.now() - last.failedAtNanos < STOP_NOTICE_WINDOW_NANOS
+                                    ? previousFailureByShard.remove(shard)
+                                    : last);
         }
     }
 
@@ -157,14 +167,16 @@ final class ShardBackOff {
             return true;
         }
         long lastFailure = failingUntilNanos - MIN_BACKOFF_NANOS;
-        boolean isOutage =
-                now < failingUntilNanos && !host.hasHealthyRosterMember(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_AGE_NANOS));
+        boolean isOutage = now < failingUntilNanos
+                && !host.hasHealthyRosterMember(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_AGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
-                || !host.hasOtherRosterMember(repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));
+                || !host.hasOtherRosterMember(
+                        repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));
     }
 
     private Stream<Failure> recentFailures() {
-        return lastFailureByShard.values().stream().filter(failure -> host.now() - failure.failedAtNanos < MIN_BACKOFF_NANOS);
+        return lastFailureByShard.values().stream()
+                .filter(failure -> host.now() - failure.failedAtNanos < MIN_BACKOFF_NANOS);
     }
 
     /**

@@ -15,9 +15,12 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     private static final long ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
 
     @Override
-    public boolean mayContinueLapsedTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
+    public boolean mayContinueLapsedTerm(
+            WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return assignment.belongsTo(pollRequest.workerId())
-                || (assignment.phase == Phase.EXPIRED && pollRequest.wantsNewTerm() && workerCoordinator.remainingLockDelayNanos(assignment) <= 0);
+                || (assignment.phase == Phase.EXPIRED
+                        && pollRequest.wantsNewTerm()
+                        && workerCoordinator.remainingLockDelayNanos(assignment) <= 0);
     }
 
     /** Makes the waiting worker poll again as soon as {@code lockDelay} has passed. */

@@ -71,7 +71,8 @@ public class WorkerCoordinator {
     static final long WORKER_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
 
     /** How often a pod without workers checks whether other pods could take its terms. */
-    private static final long STANDBY_CHECK_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long STANDBY_CHECK_INTERVAL_NANOS =
+            Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
     private static final long MIN_UPTIME_NANOS = Duration.ofSeconds(1).toNanos();
@@ -198,7 +199,9 @@ public class WorkerCoordinator {
      */
     public PollResponse poll(PollRequest pollRequest) {
         for (TermAssignment each : assignments.values()) {
-            if (each.phase == Phase.UNRESPONSIVE && each.belongsTo(pollRequest.workerId()) && !isListedInPoll(each, pollRequest)) {
+            if (each.phase == Phase.UNRESPONSIVE
+                    && each.belongsTo(pollRequest.workerId())
+                    && !isListedInPoll(each, pollRequest)) {
                 each.endReservation(host.now());
             }
         }
@@ -210,11 +213,14 @@ public class WorkerCoordinator {
                         .filter(each -> isListedInPoll(each, pollRequest))
                         .count()
                 < pollRequest.fencingTokens().size();
-        worker.reportsStaleTermSinceNanos = reportsStaleTerm ? Math.min(worker.reportsStaleTermSinceNanos, host.now()) : NEVER;
+        worker.reportsStaleTermSinceNanos =
+                reportsStaleTerm ? Math.min(worker.reportsStaleTermSinceNanos, host.now()) : NEVER;
         long pollAfter = defaultPollIntervalNanos();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
         for (TermAssignment each : assignments.values()) {
-            Duration validFor = mayGrantValidity(each, pollRequest, worker.sequenceNumber) ? grantValidity(each, pollRequest) : Duration.ZERO;
+            Duration validFor = mayGrantValidity(each, pollRequest, worker.sequenceNumber)
+                    ? grantValidity(each, pollRequest)
+                    : Duration.ZERO;
             if (validFor.isPositive()) {
                 validity.put(each.term, validFor);
                 pollAfter = Math.min(pollAfter, nextPollDelayNanos(each, validFor));
@@ -286,12 +292,14 @@ public class WorkerCoordinator {
         boolean isStopping = assignment.unextendedHandOverEndNanos != NEVER && isListedInPoll(assignment, pollRequest);
         Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
         if (validFor.isPositive()) {
-            assignment.assignedAtNanos = assignment.belongsTo(pollRequest.workerId()) ? assignment.assignedAtNanos : host.now();
+            assignment.assignedAtNanos =
+                    assignment.belongsTo(pollRequest.workerId()) ? assignment.assignedAtNanos : host.now();
             assignment.term.assign(pollRequest.workerId());
             reserveForWorker(assignment);
             assignment.phase = Phase.ASSIGNED;
             assignment.validUntilNanos = Math.max(assignment.validUntilNanos, deadlineAfter(validFor));
-            assignment.pollDueAtNanos = host.now() + Math.min(assignment.term.untilRenewal().toNanos(), MAX_POLL_INTERVAL_NANOS);
+            assignment.pollDueAtNanos =
+                    host.now() + Math.min(assignment.term.untilRenewal().toNanos(), MAX_POLL_INTERVAL_NANOS);
             assignment.lastWorkerSequenceAtDisconnect = NEVER;
             assignment.hasNoStandby = false;
         }
@@ -368,7 +376,8 @@ public class WorkerCoordinator {
      * would not be worked on.
      */
     public boolean acceptsShards() {
-        return backOff.acceptsShards() && !(anyResponsiveWorkerMatches(this::hasHungRound) && host.hasOtherRosterMember(true));
+        return backOff.acceptsShards()
+                && !(anyResponsiveWorkerMatches(this::hasHungRound) && host.hasOtherRosterMember(true));
     }
 
     /**
@@ -377,7 +386,11 @@ public class WorkerCoordinator {
      */
     public void onShardResigning(String id, int shard, ActiveTerm term) {
         TermAssignment assignment = assignments.get(term);
-        if (assignment != null && assignment.belongsTo(id) && assignment.hasValidity() && !term.isHandingOver() && getOrCreateWorker(id).wantsNewTerm) {
+        if (assignment != null
+                && assignment.belongsTo(id)
+                && assignment.hasValidity()
+                && !term.isHandingOver()
+                && getOrCreateWorker(id).wantsNewTerm) {
             backOff.onFailure(id, shard, assignment.assignedAtNanos);
         }
     }
@@ -409,8 +422,9 @@ public class WorkerCoordinator {
         if (assignment == null || term.worker().isEmpty()) {
             return Optional.empty();
         }
-        boolean isOverdue =
-                host.now() >= assignment.pollDueAtNanos && policy.capsValidityWhenWorkerIsOverdue() && lastReport.status() != Status.ABSENT;
+        boolean isOverdue = host.now() >= assignment.pollDueAtNanos
+                && policy.capsValidityWhenWorkerIsOverdue()
+                && lastReport.status() != Status.ABSENT;
         long limit = Math.min(assignment.unextendedHandOverEndNanos, isOverdue ? assignment.validUntilNanos : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(timeUntil(limit));
     }
@@ -438,7 +452,8 @@ public class WorkerCoordinator {
         update();
         // Check the assignments too: after a sidecar restart, a worker can own shards before its first poll.
         return !anyResponsiveWorkerMatches(other -> !other.hasLeft)
-                && assignments.values().stream().noneMatch(assignment -> assignment.hasActiveWorker() && !assignment.belongsTo(id));
+                && assignments.values().stream()
+                        .noneMatch(assignment -> assignment.hasActiveWorker() && !assignment.belongsTo(id));
     }
 
     private void setWantsNewTerm(String id, boolean wantsNewTerm) {
@@ -472,13 +487,15 @@ public class WorkerCoordinator {
         if (--getOrCreateWorker(id).openConnections == 0 && cause != DisconnectCause.BY_SIDECAR) {
             workersById.remove(id);
             List<TermAssignment> own = assignmentsOf(id);
-            boolean isCrashLoop = own.stream().anyMatch(each -> isCrash(each, cause)) && crashLoopDetector.recordCrash(id, host.now());
+            boolean isCrashLoop = own.stream().anyMatch(each -> isCrash(each, cause))
+                    && crashLoopDetector.recordCrash(id, host.now());
             if (isCrashLoop) {
                 policy.onCrashLoop();
             }
             for (TermAssignment each : own) {
                 each.endReservation(host.now());
-                each.lastWorkerSequenceAtDisconnect = isCrashLoop ? TermAssignment.NO_REPLACEMENT : lastWorkerSequenceNumber;
+                each.lastWorkerSequenceAtDisconnect =
+                        isCrashLoop ? TermAssignment.NO_REPLACEMENT : lastWorkerSequenceNumber;
             }
         }
         update();
@@ -504,7 +521,9 @@ public class WorkerCoordinator {
         syncAssignments();
         workersById.values().removeIf(each -> each.openConnections == 0 && each.responsiveUntilNanos <= now);
         boolean hasNoAvailableWorker = hasNoAvailableWorker();
-        long next = Math.min(anonymousRequests.nextDemandChangeNanos(now), now < crashLoopDetector.crashLoopEndNanos() ? crashLoopDetector.crashLoopEndNanos() : NEVER);
+        long next = Math.min(
+                anonymousRequests.nextDemandChangeNanos(now),
+                now < crashLoopDetector.crashLoopEndNanos() ? crashLoopDetector.crashLoopEndNanos() : NEVER);
         for (TermAssignment each : assignments.values()) {
             if (each.hasWorker()) {
                 next = Math.min(next, each.hasValidity() ? each.validUntilNanos : each.expiresAtNanos());
@@ -530,7 +549,8 @@ public class WorkerCoordinator {
             host.endSupervision();
         }
         Status status = computeStatus(hasNoAvailableWorker);
-        reportIfChanged(new WorkerReport(status, history, now < crashLoopDetector.crashLoopEndNanos(), hasFailedToStart, currentDemand(status)));
+        reportIfChanged(new WorkerReport(
+                status, history, now < crashLoopDetector.crashLoopEndNanos(), hasFailedToStart, currentDemand(status)));
     }
 
     private Status computeStatus(boolean hasNoAvailableWorker) {
@@ -580,7 +600,9 @@ public class WorkerCoordinator {
      */
     private void requestPolls() {
         for (Worker each : workersById.values()) {
-            each.responsiveUntilNanos = Math.min(each.responsiveUntilNanos, each.openConnections > 0 ? host.now() + WORKER_GRACE_PERIOD_NANOS : NEVER);
+            each.responsiveUntilNanos = Math.min(
+                    each.responsiveUntilNanos,
+                    each.openConnections > 0 ? host.now() + WORKER_GRACE_PERIOD_NANOS : NEVER);
         }
         host.wakeWorkers();
     }

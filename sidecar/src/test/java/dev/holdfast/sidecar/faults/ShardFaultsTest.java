@@ -150,7 +150,10 @@ class ShardFaultsTest {
             proxies.add(new FaultProxy(node));
         }
         PollingApplication a = start(
-                "pod-a", SHARDS, LEASE, proxies.stream().map(FaultProxy::endpoint).toList());
+                "pod-a",
+                SHARDS,
+                LEASE,
+                proxies.stream().map(FaultProxy::endpoint).toList());
         PollingApplication b = start("pod-b");
         awaitEven(a, b);
 

@@ -29,7 +29,8 @@ class StartupProbeTest {
                 cluster.server(0).thaw();
 
                 await().atMost(TIMEOUT).until(() -> sidecar.probe("/startupz").statusCode() == 200);
-                assertThat(sidecar.apiGet("/v1/locks/payments/held").statusCode()).isIn(200, 423);
+                assertThat(sidecar.apiGet("/v1/locks/payments/held").statusCode())
+                        .isIn(200, 423);
             }
         }
     }

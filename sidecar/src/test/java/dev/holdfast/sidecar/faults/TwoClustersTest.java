@@ -132,7 +132,8 @@ class TwoClustersTest {
         assertThat(holder(refusal)).isEqualTo("payments-0 in dub");
         assertThat(refusal.getString("detail")).contains("pod payments-0 of cluster dub");
         assertThat(holder(json(200, fra.apiGet("/v1/locks/orders/keys/7")))).isEqualTo("payments-0 in dub");
-        assertThat(json(200, fra.apiGet("/v1/locks/orders")).getString("cluster")).isEqualTo("fra");
+        assertThat(json(200, fra.apiGet("/v1/locks/orders")).getString("cluster"))
+                .isEqualTo("fra");
         assertThat(json(200, fra.apiGet("/v1/leases")).getJsonArray("leases")).isEmpty();
         assertThat(json(200, dub.apiGet("/v1/leases")).getJsonArray("leases")).hasSize(1);
     }

@@ -2,18 +2,18 @@ package dev.holdfast.sidecar.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.LockSettings;
+import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.Violation;
-import dev.holdfast.sidecar.history.History.FaultsEnded;
+import dev.holdfast.sidecar.history.History.Abandoned;
 import dev.holdfast.sidecar.history.History.Client;
 import dev.holdfast.sidecar.history.History.Disturbance;
 import dev.holdfast.sidecar.history.History.Effect;
 import dev.holdfast.sidecar.history.History.Event;
-import dev.holdfast.sidecar.history.History.Abandoned;
+import dev.holdfast.sidecar.history.History.FaultsEnded;
+import dev.holdfast.sidecar.history.History.FinalContent;
 import dev.holdfast.sidecar.history.History.Held;
 import dev.holdfast.sidecar.history.History.HungUp;
-import dev.holdfast.sidecar.history.History.FinalContent;
 import dev.holdfast.sidecar.history.History.Lease;
 import dev.holdfast.sidecar.history.History.Lost;
 import dev.holdfast.sidecar.history.History.Stopped;
@@ -135,8 +135,10 @@ class CheckerTest {
     @Test
     void acknowledgedWritesAreKept() {
         Written write = new Written(new Lease("lock", 1), "x", ms(10));
-        assertThat(broken(write, new FinalContent("lock", List.of("y"), ms(20)))).containsExactly(Rule.ACKNOWLEDGED_WRITES);
-        assertThat(broken(write, new FinalContent("lock", List.of("x", "y"), ms(20)))).isEmpty();
+        assertThat(broken(write, new FinalContent("lock", List.of("y"), ms(20))))
+                .containsExactly(Rule.ACKNOWLEDGED_WRITES);
+        assertThat(broken(write, new FinalContent("lock", List.of("x", "y"), ms(20))))
+                .isEmpty();
     }
 
     @Test
@@ -200,7 +202,9 @@ class CheckerTest {
     void keyIsFreeAfterItsCallerHungUp() {
         HungUp hungUp = new HungUp("delayed/key", ms(100));
         FaultsEnded faultsEnded = new FaultsEnded(ms(1000));
-        assertThat(broken(hungUp, faultsEnded, held(B, "delayed/key", 2, 110, 900))).isEmpty();
-        assertThat(broken(held(B, "delayed/key", 2, 50, 90), hungUp, faultsEnded)).containsExactly(Rule.HELD_WITHOUT_CALLER);
+        assertThat(broken(hungUp, faultsEnded, held(B, "delayed/key", 2, 110, 900)))
+                .isEmpty();
+        assertThat(broken(held(B, "delayed/key", 2, 50, 90), hungUp, faultsEnded))
+                .containsExactly(Rule.HELD_WITHOUT_CALLER);
     }
 }

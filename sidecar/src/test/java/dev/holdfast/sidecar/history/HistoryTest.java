@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.SampleSize;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.LockSettings;
+import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.Violation;
 import dev.holdfast.sidecar.history.Nemesis.Mode;
 import java.nio.file.Files;
@@ -124,7 +124,8 @@ class HistoryTest {
     }
 
     private static void awaitThatAllLocksAreHeldAgain(History history) throws InterruptedException {
-        long latest = history.now() + LONG_LEASE.plus(Checker.EVENT_DELAY_TOLERANCE).toNanos();
+        long latest =
+                history.now() + LONG_LEASE.plus(Checker.EVENT_DELAY_TOLERANCE).toNanos();
         while (history.now() < latest
                 && !Checker.checkLiveness(LOCKS, history.events()).isEmpty()) {
             Thread.sleep(100);

@@ -113,7 +113,14 @@ class ApiServerTest extends TwoPods {
     @Test
     void onADevelopersMachineContainersAreAdmitted() throws Exception {
         int port = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.keyLeaseRegistry, WorkerSettings.DEFAULT)
+        new ApiServer(
+                        pods.vertx,
+                        "pod-c",
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        pods.keyLeaseRegistry,
+                        WorkerSettings.DEFAULT)
                 .listen(port, Optional.of(InetAddress.ofLiteral("127.0.0.1")))
                 .await();
 

@@ -20,7 +20,9 @@ class BodyTypesTest extends TwoPods {
 
     @AfterEach
     void releaseAll() {
-        pods.keyLeaseRegistry.heldLeases().forEach(lease -> lease.release(Optional.empty()).join());
+        pods.keyLeaseRegistry
+                .heldLeases()
+                .forEach(lease -> lease.release(Optional.empty()).join());
     }
 
     private HttpResponse<String> acquire(String type, String body) throws Exception {

@@ -65,7 +65,8 @@ class BusyBoxTest {
     @Test
     void releaseWithABadKeepForIsRefusedAndKeepsTheLease() throws Exception {
         String lease = "/v1/leases/"
-                + pods.acquireKey(pods.portOfA, "refused", "{\"autoRenew\":true}").getString("leaseId");
+                + pods.acquireKey(pods.portOfA, "refused", "{\"autoRenew\":true}")
+                        .getString("leaseId");
 
         ApiFixture.assertProblem(
                 pods.post(pods.portOfA, lease + "/release?keepFor=1h", "{\"keepFor\":\"2h\"}"), 400, "give it once");

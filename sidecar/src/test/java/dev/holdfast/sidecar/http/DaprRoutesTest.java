@@ -118,9 +118,18 @@ class DaprRoutesTest extends TwoPods {
     void oneOfSimultaneousCallsSucceeds() throws Exception {
         int portOfC = FreePorts.pair();
         try (Redlock redlock = pods.cluster.client("pod-c");
-                KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), keyLeaseRegistry, WorkerSettings.DEFAULT)
+                KeyLeaseRegistry keyLeaseRegistry =
+                        new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
+            Mutex orders =
+                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+            new ApiServer(
+                            pods.vertx,
+                            "pod-c",
+                            List.of(),
+                            List.of(orders),
+                            List.of(),
+                            keyLeaseRegistry,
+                            WorkerSettings.DEFAULT)
                     .listen(portOfC)
                     .await();
             List<Integer> ports = List.of(pods.portOfA, pods.portOfB, portOfC);

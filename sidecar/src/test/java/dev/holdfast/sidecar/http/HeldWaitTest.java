@@ -79,8 +79,8 @@ class HeldWaitTest extends TwoPods {
             callers.add(socket);
         }
         String oneMore = UNTIL_HELD + "&timeout=1ms";
-        await().untilAsserted(() ->
-                assertProblem(pods.get(pods.portOfB, oneMore), 429, "at most " + ApiFixture.MAX_WAITING_CALLS + " calls"));
+        await().untilAsserted(() -> assertProblem(
+                pods.get(pods.portOfB, oneMore), 429, "at most " + ApiFixture.MAX_WAITING_CALLS + " calls"));
         assertProblem(pods.get(pods.portOfB, "/v1/locks/payments/events"), 429, "calls wait");
         assertProblem(pods.get(pods.portOfB, "/sse"), 429, "calls wait");
         for (Socket caller : callers) {

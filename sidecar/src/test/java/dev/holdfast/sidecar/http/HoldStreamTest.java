@@ -159,7 +159,8 @@ class HoldStreamTest extends TwoPods {
                     .findAny()
                     .orElseThrow();
             Lock key = Lock.key("orders/ordered", ApiFixture.LEASE);
-            CompletableFuture<Acquisition> next = acquireAsync(pods.cluster.client("pod-c"), key, Duration.ofSeconds(20));
+            CompletableFuture<Acquisition> next =
+                    acquireAsync(pods.cluster.client("pod-c"), key, Duration.ofSeconds(20));
 
             // Each instance blocks another event loop.
             pods.vertx.deployVerticle(

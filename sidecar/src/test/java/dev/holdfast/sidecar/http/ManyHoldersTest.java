@@ -36,7 +36,8 @@ class ManyHoldersTest {
                                 "GET /v1/locks/orders/keys/" + key + "/hold HTTP/1.1\r\nHost: localhost\r\n\r\n")));
             }
             Future.all(holders).toCompletionStage().toCompletableFuture().get(40, TimeUnit.SECONDS);
-            await().atMost(PATIENCE).until(() -> pods.keyLeaseRegistry.heldLeases().size() == KeyLeaseRegistry.MAX_KEYS);
+            await().atMost(PATIENCE)
+                    .until(() -> pods.keyLeaseRegistry.heldLeases().size() == KeyLeaseRegistry.MAX_KEYS);
             assertProblem(pods.get(pods.portOfA, "/v1/locks/orders/keys/more/hold"), 429, "at most 1000");
             // This is longer than a lease, so the keys are renewed.
             await().during(LEASE.plusSeconds(1))
@@ -44,7 +45,8 @@ class ManyHoldersTest {
                     .until(() -> pods.keyLeaseRegistry.heldLeases().size() == KeyLeaseRegistry.MAX_KEYS);
 
             holders.forEach(holder -> holder.result().close());
-            await().atMost(PATIENCE).until(() -> pods.keyLeaseRegistry.heldLeases().isEmpty());
+            await().atMost(PATIENCE)
+                    .until(() -> pods.keyLeaseRegistry.heldLeases().isEmpty());
             pods.acquireKey(pods.portOfB, "key-0", "{\"wait\":\"1s\"}");
         } finally {
             pods.close();

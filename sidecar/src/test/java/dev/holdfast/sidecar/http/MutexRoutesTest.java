@@ -107,9 +107,17 @@ class MutexRoutesTest extends TwoPods {
                 pods.cluster.set().open("pod-c", freezing, RedlockObserver.NONE).start()) {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(freezing, Clock.systemUTC(), (_, _) -> {});
             held.set(keyLeaseRegistry);
-            Mutex orders = new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+            Mutex orders =
+                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
             int port = FreePorts.pair();
-            new ApiServer(pods.vertx, "pod-c", List.of(), List.of(orders), List.of(), keyLeaseRegistry, WorkerSettings.DEFAULT)
+            new ApiServer(
+                            pods.vertx,
+                            "pod-c",
+                            List.of(),
+                            List.of(orders),
+                            List.of(),
+                            keyLeaseRegistry,
+                            WorkerSettings.DEFAULT)
                     .listen(port)
                     .toCompletionStage()
                     .toCompletableFuture()
@@ -117,7 +125,8 @@ class MutexRoutesTest extends TwoPods {
 
             Tick asked = freezing.now();
             JsonObject taken = pods.acquireKey(port, "frozen", "");
-            Duration end = keyLeaseRegistry.heldLeases()
+            Duration end = keyLeaseRegistry
+                    .heldLeases()
                     .iterator()
                     .next()
                     .validFor()

@@ -47,7 +47,14 @@ class OpenApiTest {
         pods = new ApiFixture();
         api = new OpenApi(pods.get(pods.portOfA, "/openapi.yaml").body());
         portWithoutLocks = FreePorts.pair();
-        new ApiServer(pods.vertx, "pod-c", List.of(), List.of(), List.of(), pods.keyLeaseRegistry, WorkerSettings.DEFAULT)
+        new ApiServer(
+                        pods.vertx,
+                        "pod-c",
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        pods.keyLeaseRegistry,
+                        WorkerSettings.DEFAULT)
                 .listen(portWithoutLocks)
                 .toCompletionStage()
                 .toCompletableFuture()
@@ -443,7 +450,8 @@ class OpenApiTest {
     }
 
     private void loseTheQuorum() throws Exception {
-        String id = pods.acquireKey(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
+        String id =
+                pods.acquireKey(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         String other =
                 pods.acquireKey(pods.portOfA, "y", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         pods.cluster.server(0).kill();

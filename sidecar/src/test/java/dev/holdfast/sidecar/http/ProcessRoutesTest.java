@@ -61,7 +61,13 @@ class ProcessRoutesTest {
                     .map(name -> new Election(engine, Lock.named(name, lease)))
                     .toList();
             api = new ApiServer(
-                    pods.vertx, "pod-c", elections, List.of(), List.of(), pods.keyLeaseRegistry, WorkerSettings.DEFAULT);
+                    pods.vertx,
+                    "pod-c",
+                    elections,
+                    List.of(),
+                    List.of(),
+                    pods.keyLeaseRegistry,
+                    WorkerSettings.DEFAULT);
             api.listen(port).await();
             elections.forEach(Election::start);
             await().until(() -> elections.stream().allMatch(it -> it.term().isPresent()));

@@ -57,9 +57,11 @@ class RequestDecodingTest {
             random.nextBytes(bytes);
             String sent = HexFormat.of().withPrefix("%").formatHex(bytes);
             if (Arrays.equals(new String(bytes, UTF_8).getBytes(UTF_8), bytes)) {
-                assertThat(RequestDecoding.decodePathSegment("key", sent).getBytes(UTF_8)).isEqualTo(bytes);
+                assertThat(RequestDecoding.decodePathSegment("key", sent).getBytes(UTF_8))
+                        .isEqualTo(bytes);
             } else {
-                assertThatThrownBy(() -> RequestDecoding.decodePathSegment("key", sent)).hasMessageContaining("not UTF-8");
+                assertThatThrownBy(() -> RequestDecoding.decodePathSegment("key", sent))
+                        .hasMessageContaining("not UTF-8");
             }
         }
     }

@@ -134,7 +134,8 @@ class ShardRoutesTest {
     void shardsLeaveUntilTheApplicationHasFinishedAndThenGoToTheNextPod() throws Exception {
         ShardedPod first = pod("finished", 4);
         List<Long> tokens = fieldValues(first.awaitAllShards(), "shards", "fencingToken");
-        assertThat(fieldValues(first.poll("?finished=true"), "shards", "fencingToken")).isEqualTo(tokens);
+        assertThat(fieldValues(first.poll("?finished=true"), "shards", "fencingToken"))
+                .isEqualTo(tokens);
 
         HttpResponse<String> resigned = first.resign("{\"standDown\":\"1h\"}");
         assertThat(resigned.statusCode()).isEqualTo(202);
@@ -164,7 +165,8 @@ class ShardRoutesTest {
     @Test
     void podThatWantsNoMoreKeepsItsShardsAndDoesNotGetAResignedOneBack() throws Exception {
         ShardedPod full = pod("full", 3);
-        long token = fieldValues(full.awaitAllShards(), "shards", "fencingToken").get(1);
+        long token =
+                fieldValues(full.awaitAllShards(), "shards", "fencingToken").get(1);
         full.poll("?more=false");
         assertProblem(
                 full.resign("{\"shard\":1,\"fencingToken\":" + (token - 1) + "}"),
@@ -175,7 +177,8 @@ class ShardRoutesTest {
                 full.resign("{\"shard\":1,\"fencingToken\":" + token + ",\"standDown\":\"1ms\"}");
 
         assertThat(released.statusCode()).isEqualTo(200);
-        assertThat(fieldValues(new JsonObject(released.body()), "shards", "shard")).containsExactly(0L, 2L);
+        assertThat(fieldValues(new JsonObject(released.body()), "shards", "shard"))
+                .containsExactly(0L, 2L);
         JsonObject next =
                 pod("full", 3).await("", state -> !state.getJsonArray("shards").isEmpty());
         assertThat(fieldValues(next, "shards", "shard")).containsExactly(1L);
@@ -234,7 +237,8 @@ class ShardRoutesTest {
 
             assertThat(wasReleasedEarly).isFalse();
             assertThat(released.get()).isTrue();
-            assertThat(fieldValues(events.await("shards").data(), "shards", "shard")).containsExactly(1L);
+            assertThat(fieldValues(events.await("shards").data(), "shards", "shard"))
+                    .containsExactly(1L);
         }
     }
 
@@ -279,7 +283,8 @@ class ShardRoutesTest {
         HttpResponse<String> resigned =
                 pod.resign("{\"shard\":1.0,\"fencingToken\":\"" + token + "\",\"standDown\":\"0:01:30.500000\"}");
 
-        assertThat(fieldValues(new JsonObject(resigned.body()), "shards", "shard")).containsExactly(0L);
+        assertThat(fieldValues(new JsonObject(resigned.body()), "shards", "shard"))
+                .containsExactly(0L);
         assertProblem(pod.resign("{\"shard\":0.5,\"fencingToken\":1}"), 400, "give a whole number");
     }
 

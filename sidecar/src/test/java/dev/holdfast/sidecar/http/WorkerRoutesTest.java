@@ -11,9 +11,9 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
-import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.json.JsonObject;
@@ -70,7 +70,8 @@ class WorkerRoutesTest {
             path = "/v1/locks/" + election.lock();
             var settings = new ApiServer.WorkerSettings(
                     WorkerCoordinator.LockKind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
-            api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.keyLeaseRegistry, settings);
+            api = new ApiServer(
+                    pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.keyLeaseRegistry, settings);
             server = join(api.listen(port));
             election.start();
         }
@@ -374,7 +375,8 @@ class WorkerRoutesTest {
     @Test
     void standbyCannotGiveAwayTheShardsOfAnotherWorker() throws Exception {
         try (ShardedPod pod = shardedPod()) {
-            List<Long> tokens = fieldValues(worker(pod, "a").pollUntil(ShardedPod::hasAllShards), "shards", "fencingToken");
+            List<Long> tokens =
+                    fieldValues(worker(pod, "a").pollUntil(ShardedPod::hasAllShards), "shards", "fencingToken");
             HttpWorker standby = worker(pod, "b");
 
             JsonObject state =
@@ -386,7 +388,8 @@ class WorkerRoutesTest {
             assertThat(standby.resign("{}").statusCode()).isEqualTo(202);
 
             assertThat(pod.shards.obstacle()).isEmpty();
-            assertThat(fieldValues(worker(pod, "a").poll(), "shards", "fencingToken")).isEqualTo(tokens);
+            assertThat(fieldValues(worker(pod, "a").poll(), "shards", "fencingToken"))
+                    .isEqualTo(tokens);
         }
     }
 

@@ -43,13 +43,15 @@ class PodConditionsTest {
     private static final PodView VIEW = PodView.of(new JsonObject(), Optional.empty());
     private static final PatchResult PATCHED = patched(new ApplicationState(false, false, false));
     private static final PatchResult DOWN = patched(new ApplicationState(false, true, false));
-    private static final PatchResult UNREACHABLE = new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "Connection refused", false);
+    private static final PatchResult UNREACHABLE =
+            new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "Connection refused", false);
     private static final PatchResult DENIED = new PatchResult.Failed(
             403,
             "pods \"shop-0\" is forbidden: ValidatingAdmissionPolicy 'holdfast-own-condition' with binding"
                     + " 'holdfast-own-condition' denied request: a workload may not change its pod's metadata",
             false);
-    private static final PatchResult NO_ANSWER = new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "no answer within 5 s", true);
+    private static final PatchResult NO_ANSWER =
+            new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, "no answer within 5 s", true);
 
     private final FakeTime time = new FakeTime();
     private final FakePodStatus pod = new FakePodStatus();

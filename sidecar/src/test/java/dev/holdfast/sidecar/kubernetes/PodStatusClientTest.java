@@ -128,8 +128,8 @@ class PodStatusClientTest {
                     .await()
                     .actualPort();
             Path token = Files.writeString(folder.resolve("token"), "token");
-            var status =
-                    new PodStatusClient(new Cluster.Pod("shop", "pod", "uid", host, port, token, tls.certificate()), vertx);
+            var status = new PodStatusClient(
+                    new Cluster.Pod("shop", "pod", "uid", host, port, token, tls.certificate()), vertx);
 
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThat(status.patch(new JsonArray(), new JsonObject())

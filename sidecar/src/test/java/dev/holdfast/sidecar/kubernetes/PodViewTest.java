@@ -84,7 +84,8 @@ class PodViewTest {
         PodView view = view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:30Z','deletionGracePeriodSeconds':30},"
                 + "'spec':{'containers':[{},{'lifecycle':" + lifecycle + "}]}}");
 
-        assertThat(view.terminationState()).isEqualTo(new TerminationState.Terminating(Duration.ofSeconds(30), mayOverrun));
+        assertThat(view.terminationState())
+                .isEqualTo(new TerminationState.Terminating(Duration.ofSeconds(30), mayOverrun));
     }
 
     @ParameterizedTest
@@ -124,7 +125,8 @@ class PodViewTest {
 
         assertThat(view("{}").terminationState()).isEqualTo(new TerminationState.NotTerminating());
         assertThat(view(disrupted).terminationState()).isEqualTo(new TerminationState.EvictionPending());
-        assertThat(view(disrupted.replace("True", "False")).terminationState()).isEqualTo(new TerminationState.NotTerminating());
+        assertThat(view(disrupted.replace("True", "False")).terminationState())
+                .isEqualTo(new TerminationState.NotTerminating());
         assertThat(view("{'metadata':{'deletionTimestamp':'2026-12-17T08:01:00Z','deletionGracePeriodSeconds':0}}")
                         .terminationState())
                 .isEqualTo(new TerminationState.ForceDeleted());
@@ -157,8 +159,8 @@ class PodViewTest {
         Instant acquired = Instant.parse("2026-01-01T11:00:00Z");
 
         assertThat(List.of("holdfast", "proxy"))
-                .map(name ->
-                        ContainerRestarts.of(new JsonObject(pod.replace("NAME", name))).haveAllRestartedSince(acquired))
+                .map(name -> ContainerRestarts.of(new JsonObject(pod.replace("NAME", name)))
+                        .haveAllRestartedSince(acquired))
                 .containsExactly(true, false);
     }
 }

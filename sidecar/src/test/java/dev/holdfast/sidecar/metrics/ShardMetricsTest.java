@@ -42,8 +42,9 @@ class ShardMetricsTest {
 
     private void awaitValue(double value, String metric, String... labels) {
         await().atMost(SOON)
-                .untilAsserted(() -> assertThat(MetricsScrape.of(metrics.scrape()).value(metric, labels))
-                        .isEqualTo(value));
+                .untilAsserted(
+                        () -> assertThat(MetricsScrape.of(metrics.scrape()).value(metric, labels))
+                                .isEqualTo(value));
     }
 
     @Test

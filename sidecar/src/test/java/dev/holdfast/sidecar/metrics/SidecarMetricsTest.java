@@ -18,8 +18,8 @@ import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Optional;
@@ -102,9 +102,13 @@ class SidecarMetricsTest {
         Lock lock = new Lock("orders", LEASE, Duration.ZERO, Optional.of(maxHold), true);
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             metrics.add(lock.name());
-            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
+            KeyLeaseRegistry keyLeaseRegistry =
+                    new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
             Mutex mutex = new Mutex(
-                    cluster.client("pod-a", metrics.createObserver("default", 3)), lock, keyLeaseRegistry, LeaseTiming.LONGEST);
+                    cluster.client("pod-a", metrics.createObserver("default", 3)),
+                    lock,
+                    keyLeaseRegistry,
+                    LeaseTiming.LONGEST);
 
             acquired(mutex, "released", true).release(Optional.empty()).get(10, TimeUnit.SECONDS);
             acquired(mutex, "too-long", true);
@@ -118,8 +122,8 @@ class SidecarMetricsTest {
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
         AcquireOptions acquireOptions = new AcquireOptions(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
-        return (KeyLease) ((Outcome.Acquired)
-                        mutex.acquire(new Key(key), acquireOptions, Caller.PLAIN).get(10, TimeUnit.SECONDS))
+        return (KeyLease) ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, Caller.PLAIN)
+                        .get(10, TimeUnit.SECONDS))
                 .lease();
     }
 

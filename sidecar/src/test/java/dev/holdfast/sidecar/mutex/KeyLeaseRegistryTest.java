@@ -9,8 +9,8 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,7 +37,8 @@ class KeyLeaseRegistryTest {
             for (int i = 0; i < 30; i++) {
                 String pod = "pod-" + i + "-";
                 Redlock redlock = cluster.client(pod);
-                KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
+                KeyLeaseRegistry keyLeaseRegistry =
+                        new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
                 Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
                 List<CompletableFuture<Outcome>> asked = new ArrayList<>();
                 for (int key = 0; key < 200; key++) {
@@ -94,7 +95,8 @@ class KeyLeaseRegistryTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Redlock first = cluster.client("first");
                 Redlock second = cluster.client("second")) {
-            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
+            KeyLeaseRegistry keyLeaseRegistry =
+                    new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
             Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
                     .acquire(key, TERMS, Caller.PLAIN)
                     .get(10, TimeUnit.SECONDS);

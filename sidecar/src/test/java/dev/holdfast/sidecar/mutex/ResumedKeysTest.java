@@ -11,8 +11,8 @@ import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
+import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
@@ -75,8 +75,9 @@ class ResumedKeysTest {
     }
 
     private KeyLease acquire(String key, AcquireOptions acquireOptions, Caller caller) {
-        KeyLease lease = (KeyLease)
-                ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, caller).join()).lease();
+        KeyLease lease = (KeyLease) ((Outcome.Acquired)
+                        mutex.acquire(new Key(key), acquireOptions, caller).join())
+                .lease();
         lease.trackResponse();
         return lease;
     }
@@ -166,8 +167,8 @@ class ResumedKeysTest {
     void keyOfAnOwnerLastsUntilItsExpiryBeyondARestartAndTheEndOfThePod() throws Exception {
         Duration expiry = Duration.ofHours(2);
         Lock key = Lock.key("orders/owned", LEASE);
-        KeyLease before =
-                acquire("owned", new AcquireOptions(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
+        KeyLease before = acquire(
+                "owned", new AcquireOptions(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
         assertThat(before.grantValidityUntilDeadline()).isTrue();
 
         restart();

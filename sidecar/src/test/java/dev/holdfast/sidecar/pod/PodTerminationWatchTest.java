@@ -23,8 +23,8 @@ class PodTerminationWatchTest {
     /** Counted from the start of the test. */
     private final List<Duration> kills = new ArrayList<>();
 
-    private final PodTerminationWatch end =
-            new PodTerminationWatch(time, pod, left -> kills.add(time.sinceStart().plus(left)));
+    private final PodTerminationWatch end = new PodTerminationWatch(
+            time, pod, left -> kills.add(time.sinceStart().plus(left)));
 
     @Test
     void gracePeriodCountsFromTheHookAlsoIfTheApiServerAnswersLate() {

@@ -47,7 +47,8 @@ class StartPolicyTest {
     @Test
     void withWhenHeldAPodWithoutLocksNeverStarts() {
         assertThat(whenHeld.startupBlockReason(NO_LOCKS, Optional::empty)).isEqualTo(NO_LOCKS);
-        assertThat(whenHeld.startupBlockReason(Optional.empty(), () -> NO_QUORUM)).isEmpty();
+        assertThat(whenHeld.startupBlockReason(Optional.empty(), () -> NO_QUORUM))
+                .isEmpty();
     }
 
     @Test

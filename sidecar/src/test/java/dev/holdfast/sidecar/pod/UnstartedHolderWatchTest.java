@@ -91,7 +91,9 @@ class UnstartedHolderWatchTest {
         next.handOverBegun.complete(null);
 
         assertThat(next.holder.startupBlockReason()).isEmpty();
-        assertThat(new Sidecar(2).holder.startupBlockReason()).as("the note is gone").isEmpty();
+        assertThat(new Sidecar(2).holder.startupBlockReason())
+                .as("the note is gone")
+                .isEmpty();
     }
 
     @Test
@@ -153,7 +155,8 @@ class UnstartedHolderWatchTest {
     /** The API server may have an annotation that the kubelet has not received. */
     @ParameterizedTest
     @CsvSource({"BLOCKED, false", "ALLOWED, true", "ALLOWED, false"})
-    void nextProcessKeepsTheLocksUnlessTheKubeletKnowsTheBlock(ContainerCreationGate containerCreationGate, boolean startedBlocked) {
+    void nextProcessKeepsTheLocksUnlessTheKubeletKnowsTheBlock(
+            ContainerCreationGate containerCreationGate, boolean startedBlocked) {
         blockedAndAskedForRestart();
         Sidecar next = new Sidecar(1, containerCreationGate, startedBlocked);
 

@@ -73,7 +73,10 @@ class SharedMemoryFilesTest {
                     SavedLeases saved = open(size)) {
                 redlock.keepIn(saved, "set").start();
                 Mutex mutex = new Mutex(
-                        redlock, LOCK, new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {}), LeaseTiming.LONGEST);
+                        redlock,
+                        LOCK,
+                        new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {}),
+                        LeaseTiming.LONGEST);
                 Mutex.AcquireOptions acquireOptions = new Mutex.AcquireOptions(LEASE, LEASE, false);
                 Caller caller = new Caller(Caller.Kind.REQUEST, "0".repeat(32));
                 for (int key = 0; key < KeyLeaseRegistry.MAX_KEYS; key++) {

@@ -2,11 +2,11 @@ package dev.holdfast.sidecar.workers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.sidecar.workers.WorkerReport.History;
-import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,7 +46,8 @@ class WorkerCoordinatorTest {
 
         int polls = 0;
         for (; lock.millis < 100_000; polls++) {
-            WorkerCoordinator.PollResponse response = leads ? poll(workerCoordinator, "a", 1L) : poll(workerCoordinator, "a");
+            WorkerCoordinator.PollResponse response =
+                    leads ? poll(workerCoordinator, "a", 1L) : poll(workerCoordinator, "a");
             assertThat(response.validityByTerm().values()).allMatch(validFor -> validFor.toMillis() > 8_500);
             pass(workerCoordinator, response.pollAfter().toMillis());
         }
@@ -129,7 +130,8 @@ class WorkerCoordinatorTest {
     }
 
     /** Returns whether the worker has got a term. */
-    private boolean workAndClose(WorkerCoordinator workerCoordinator, String id, long millis, DisconnectCause disconnectCause) {
+    private boolean workAndClose(
+            WorkerCoordinator workerCoordinator, String id, long millis, DisconnectCause disconnectCause) {
         workerCoordinator.onConnected(id);
         boolean hasTerm = !poll(workerCoordinator, id).validityByTerm().isEmpty();
         for (long left = millis; left > 0; left -= 3_000) {
@@ -149,7 +151,8 @@ class WorkerCoordinatorTest {
         "SHARDS, BY_WORKER, 0, true",
         "WHEN_HELD, BY_WORKER, 0, false"
     })
-    void secondCrashWithinTenMinutesEndsTheTerm(LockKind kind, DisconnectCause disconnectCause, long apart, boolean ends) {
+    void secondCrashWithinTenMinutesEndsTheTerm(
+            LockKind kind, DisconnectCause disconnectCause, long apart, boolean ends) {
         WorkerCoordinator workerCoordinator = new WorkerCoordinator(kind, lock, History.NONE);
         lock.acquire(0);
         workAndClose(workerCoordinator, "a", 0, DisconnectCause.BY_WORKER);
@@ -180,7 +183,8 @@ class WorkerCoordinatorTest {
             ModelTerm term = lock.acquire(0);
             workAndClose(workerCoordinator, "leader" + i, 0, DisconnectCause.BY_WORKER);
             workerCoordinator.onConnected("leader" + i);
-            assertThat(workAndClose(workerCoordinator, "standby" + i, 0, DisconnectCause.BY_WORKER)).isFalse();
+            assertThat(workAndClose(workerCoordinator, "standby" + i, 0, DisconnectCause.BY_WORKER))
+                    .isFalse();
             workerCoordinator.resign("leader" + i, Optional.of(term));
             workerCoordinator.onDisconnected("leader" + i, DisconnectCause.BY_WORKER);
             lock.release(term);

@@ -82,7 +82,8 @@ final class PollingApplication implements AutoCloseable {
 
     /** A promise stays until its end, whatever later answers say. Only a resignation ends it earlier. */
     private synchronized void recordValidity(JsonObject shard, long from, long until, boolean resigns) {
-        ShardTerm shardTerm = new ShardTerm(sidecar.pod(), shard.getInteger("shard"), shard.getLong("fencingToken"), from, until);
+        ShardTerm shardTerm =
+                new ShardTerm(sidecar.pod(), shard.getInteger("shard"), shard.getLong("fencingToken"), from, until);
         terms.merge(
                 List.of((long) shardTerm.shard(), shardTerm.token()),
                 shardTerm,

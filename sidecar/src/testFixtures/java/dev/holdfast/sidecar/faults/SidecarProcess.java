@@ -301,8 +301,8 @@ public final class SidecarProcess implements AutoCloseable {
             }
             Thread.sleep(5);
         }
-        throw new AssertionError(pod + " did not reach the expected state in " + timeout + "; last " + last
-                + "; log:\n" + Files.readString(log));
+        throw new AssertionError(pod + " did not reach the expected state in " + timeout + "; last " + last + "; log:\n"
+                + Files.readString(log));
     }
 
     /** Sends SIGKILL, and waits for the end. */

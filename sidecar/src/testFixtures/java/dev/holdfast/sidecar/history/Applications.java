@@ -145,7 +145,8 @@ final class Applications implements AutoCloseable {
     }
 
     /** Holds a key with a stream for a while. */
-    private void holdWithStream(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
+    private void holdWithStream(Pod pod, String lock, String key, Random random)
+            throws IOException, InterruptedException {
         String path = "/v1/locks/" + lock + "/keys/" + key + "/hold?wait=1s";
         try (Follower follower = new Follower(history, caller, pod, lock + "/" + key, path)) {
             for (int i = random.nextInt(20); i > 0 && follower.isOpen(); i--) {
@@ -157,7 +158,8 @@ final class Applications implements AutoCloseable {
     }
 
     /** Acquires a key, holds it for a while, and releases it or dies. */
-    private void acquireAndHold(Pod pod, String lock, String key, Random random) throws IOException, InterruptedException {
+    private void acquireAndHold(Pod pod, String lock, String key, Random random)
+            throws IOException, InterruptedException {
         // If the sidecar renews the key of a dead application, only maxHold frees the key.
         boolean autoRenew = lock.equals("tasks") && random.nextBoolean();
         Duration length = lock.equals(Pod.LONG_LEASE_MUTEX_LOCK) ? longLease : lease;

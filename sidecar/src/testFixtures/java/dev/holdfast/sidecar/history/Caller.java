@@ -84,7 +84,8 @@ final class Caller {
         return post(pod, path, body, TIMEOUT);
     }
 
-    TimedResponse post(Pod pod, String path, JsonObject body, Duration timeout) throws IOException, InterruptedException {
+    TimedResponse post(Pod pod, String path, JsonObject body, Duration timeout)
+            throws IOException, InterruptedException {
         return send(pod, "POST", path, body, timeout);
     }
 
@@ -131,7 +132,8 @@ final class Caller {
         }
         long valid = timedResponse.body.getLong("validForMs") + timedResponse.body.getLong("waitedMs", 0L);
         long until = timedResponse.requestedAt + Duration.ofMillis(valid).toNanos();
-        history.add(new Held(observer, lease(lock, timedResponse.body), timedResponse.requestedAt, timedResponse.receivedAt, until));
+        history.add(new Held(
+                observer, lease(lock, timedResponse.body), timedResponse.requestedAt, timedResponse.receivedAt, until));
         return until > timedResponse.receivedAt;
     }
 }

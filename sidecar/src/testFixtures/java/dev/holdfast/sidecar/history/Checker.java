@@ -93,8 +93,8 @@ final class Checker {
         this.stopped = all(History.Stopped.class)
                 .collect(Collectors.toMap(History.Stopped::lease, History.Stopped::at, Math::min));
         this.beliefs = beliefs();
-        this.observedTerms =
-                beliefs.stream().collect(Collectors.toMap(Held::lease, held -> new ObservedTerm(held, held), ObservedTerm::and));
+        this.observedTerms = beliefs.stream()
+                .collect(Collectors.toMap(Held::lease, held -> new ObservedTerm(held, held), ObservedTerm::and));
     }
 
     /** Checks all rules. */
@@ -146,7 +146,8 @@ final class Checker {
                     long end = Math.min(
                             stopped.getOrDefault(held.lease(), Long.MAX_VALUE),
                             lost.getOrDefault(Map.entry(held.client(), held.lease()), Long.MAX_VALUE));
-                    return new Held(held.client(), held.lease(), held.requestedAt(), held.at(), Math.min(held.until(), end));
+                    return new Held(
+                            held.client(), held.lease(), held.requestedAt(), held.at(), Math.min(held.until(), end));
                 })
                 .filter(held -> held.at() < held.until())
                 .sorted(Comparator.comparingLong(Held::at))
@@ -211,8 +212,9 @@ final class Checker {
     }
 
     private void checkTokensIncrease() {
-        List<Held> byQuestion =
-                all(Held.class).sorted(Comparator.comparingLong(Held::requestedAt)).toList();
+        List<Held> byQuestion = all(Held.class)
+                .sorted(Comparator.comparingLong(Held::requestedAt))
+                .toList();
         List<Held> byAnswer =
                 all(Held.class).sorted(Comparator.comparingLong(Held::at)).toList();
         Map<String, Held> largest = new HashMap<>();
@@ -284,7 +286,8 @@ final class Checker {
     private EndKind end(ObservedTerm tenure) {
         long until = tenure.last.until();
         // An answer promises less than a whole lease, but the client may renew the key until that has passed.
-        long untilOfSidecar = tenure.last.at() + lockSettingsOf(tenure.lock()).lease.toNanos();
+        long untilOfSidecar =
+                tenure.last.at() + lockSettingsOf(tenure.lock()).lease.toNanos();
         boolean handsOver = disturbances(tenure, untilOfSidecar).anyMatch(done -> done.effect() == Effect.HANDOVER);
         boolean vanishes = all(History.Abandoned.class)
                         .anyMatch(event -> event.lease().equals(tenure.lease()))
@@ -298,7 +301,8 @@ final class Checker {
     }
 
     private void locksAreHeldAgain() {
-        long calm = all(History.FaultsEnded.class).mapToLong(Event::at).findFirst().orElse(Long.MAX_VALUE);
+        long calm =
+                all(History.FaultsEnded.class).mapToLong(Event::at).findFirst().orElse(Long.MAX_VALUE);
         if (calm == Long.MAX_VALUE) {
             return;
         }
@@ -317,7 +321,8 @@ final class Checker {
 
     private boolean isHeldSoon(String lock, long after, long soon) {
         LockSettings its = lockSettingsOf(lock);
-        long latest = soon + its.lease.plus(its.lockDelay).plus(EVENT_DELAY_TOLERANCE).toNanos();
+        long latest =
+                soon + its.lease.plus(its.lockDelay).plus(EVENT_DELAY_TOLERANCE).toNanos();
         return answers.getOrDefault(lock, List.of()).stream()
                 .anyMatch(held -> held.requestedAt() >= after && held.at() <= latest);
     }

@@ -67,7 +67,8 @@ final class Follower implements AutoCloseable {
     void requestDeadline() throws IOException, InterruptedException {
         if (lease().token() != 0) {
             String leaseId = latest.getString("leaseId");
-            TimedResponse timedResponse = caller.get(pod, leaseId == null ? "/v1/locks/" + lock : "/v1/leases/" + leaseId);
+            TimedResponse timedResponse =
+                    caller.get(pod, leaseId == null ? "/v1/locks/" + lock : "/v1/leases/" + leaseId);
             if (timedResponse.token() == lease().token()) {
                 caller.recordLease(client, lock, timedResponse);
             }

@@ -65,7 +65,8 @@ final class Nemesis {
                     Effect.NONE,
                     pod -> pod.sidecar().throttle(Duration.ofMillis(90)),
                     pod -> pod.sidecar().unthrottle()),
-            new Operation<>("cut links", Effect.VANISHED, pod -> pod.links.forEach(FaultProxy::dropAllData), Nemesis::heal),
+            new Operation<>(
+                    "cut links", Effect.VANISHED, pod -> pod.links.forEach(FaultProxy::dropAllData), Nemesis::heal),
             new Operation<>(
                     "one cut link", Effect.NONE, pod -> pod.links.getFirst().dropAllData(), Nemesis::heal),
             new Operation<>("broken connections", Effect.NONE, Nemesis::heal, _ -> {}));

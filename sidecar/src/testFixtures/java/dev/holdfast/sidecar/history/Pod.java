@@ -46,7 +46,8 @@ final class Pod implements AutoCloseable {
     private volatile SidecarProcess sidecar;
 
     /** Writes the configuration and starts the sidecar. */
-    Pod(String name, NodeSet set, NodeSet longLeaseNodeSet, Path directory, Map<String, LockSettings> locks) throws IOException {
+    Pod(String name, NodeSet set, NodeSet longLeaseNodeSet, Path directory, Map<String, LockSettings> locks)
+            throws IOException {
         this.name = name;
         this.set = set;
         this.longLeaseNodeSet = longLeaseNodeSet;
@@ -70,9 +71,11 @@ final class Pod implements AutoCloseable {
 
     private JsonObject settings(String lock, LockSettings lockSettings) {
         if (lock.equals(LONG_LEASE_LEADER_LOCK) || lock.equals(LONG_LEASE_MUTEX_LOCK)) {
-            return SidecarProcess.config(lock, lockSettings.mode(), lockSettings.lease(), longLeaseNodeSet, longLeaseNodeSet.nodes());
+            return SidecarProcess.config(
+                    lock, lockSettings.mode(), lockSettings.lease(), longLeaseNodeSet, longLeaseNodeSet.nodes());
         }
-        JsonObject settings = SidecarProcess.config(lock, lockSettings.mode(), lockSettings.lease(), set, throughLinks())
+        JsonObject settings = SidecarProcess.config(
+                        lock, lockSettings.mode(), lockSettings.lease(), set, throughLinks())
                 .put("lockDelay", lockSettings.lockDelay().toMillis() + "ms")
                 .put("holders", lockSettings.holders());
         if (lockSettings.maxHold().isPositive()) {
@@ -136,7 +139,9 @@ final class Pod implements AutoCloseable {
 
     boolean leadsLongLeaseLock() throws InterruptedException {
         try {
-            return sidecar.apiGet("/v1/locks/" + LONG_LEASE_LEADER_LOCK + "/held").statusCode() == 200;
+            return sidecar.apiGet("/v1/locks/" + LONG_LEASE_LEADER_LOCK + "/held")
+                            .statusCode()
+                    == 200;
         } catch (IOException _) {
             return false;
         }

@@ -87,7 +87,8 @@ final class ApiFixture {
         b.start();
     }
 
-    private ApiServer serve(Election election, Redlock redlock, KeyLeaseRegistry held, int waiting, int port) throws Exception {
+    private ApiServer serve(Election election, Redlock redlock, KeyLeaseRegistry held, int waiting, int port)
+            throws Exception {
         Duration longest = cluster.set().maxLease();
         Lock orders = Lock.named("orders", longest);
         Lock bounded = new Lock("bounded", LEASE, Duration.ZERO, Optional.of(MAX_HOLD), true);

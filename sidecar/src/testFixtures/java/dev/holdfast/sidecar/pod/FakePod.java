@@ -1,11 +1,11 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.sidecar.FakeTime;
+import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
-import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,13 +54,22 @@ final class FakePod implements OwnPod {
 
     @Override
     public void setStartAllowed(boolean isAllowed) {
-        containerCreationGate = isAllowed ? PodView.ContainerCreationGate.ALLOWED : PodView.ContainerCreationGate.BLOCKED;
+        containerCreationGate =
+                isAllowed ? PodView.ContainerCreationGate.ALLOWED : PodView.ContainerCreationGate.BLOCKED;
     }
 
     /** Answers a patch of the conditions. */
     PodView publishState() {
         PodView view = new PodView(
-                containersPhase, isReady, isCreated, terminationState, image, true, sidecarRestarts, ContainerRestarts.NONE, containerCreationGate);
+                containersPhase,
+                isReady,
+                isCreated,
+                terminationState,
+                image,
+                true,
+                sidecarRestarts,
+                ContainerRestarts.NONE,
+                containerCreationGate);
         observers.forEach(observer -> observer.accept(view));
         return view;
     }

@@ -149,7 +149,8 @@ final class ModelWorker {
         appear();
         wakeUps = lock.wakeUps;
         Set<Long> tokens = work.keySet().stream().map(ModelTerm::fencingToken).collect(Collectors.toSet());
-        WorkerCoordinator.PollResponse response = pod.poll(this, sidecar, new WorkerCoordinator.PollRequest(id, tokens, wantsMore(), pod.runsOnce));
+        WorkerCoordinator.PollResponse response =
+                pod.poll(this, sidecar, new WorkerCoordinator.PollRequest(id, tokens, wantsMore(), pod.runsOnce));
         boolean waitsToJoin = pod.kind == WorkerCoordinator.LockKind.SHARDS && lock.roster.hasResigned();
         pollAt = lock.millis + Math.min(response.pollAfter().toMillis(), waitsToJoin ? 500 : NOT_YET);
         work.forEach((term, it) -> {
@@ -162,7 +163,8 @@ final class ModelWorker {
         for (ModelTerm term : List.copyOf(lock.held)) {
             if (response.validityByTerm().containsKey(term)) {
                 Work it = work.computeIfAbsent(term, _ -> new Work());
-                it.validUntil = lock.millis + response.validityByTerm().get(term).toMillis();
+                it.validUntil =
+                        lock.millis + response.validityByTerm().get(term).toMillis();
                 if (term.isHandingOver()) {
                     stop(it);
                     hasNews |= !tokens.contains(term.token);

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.sidecar.workers.WorkerReport.History;
-import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
+import dev.holdfast.sidecar.workers.WorkerReport.History;
+import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -213,7 +213,8 @@ final class WorkerSimulation {
     private void disconnect(ModelWorker worker, boolean isByWorker) {
         if (worker.isConnected) {
             worker.onClosedBySidecar();
-            sidecar.orElseThrow().onDisconnected(worker.id, isByWorker ? DisconnectCause.BY_WORKER : DisconnectCause.BY_SIDECAR);
+            sidecar.orElseThrow()
+                    .onDisconnected(worker.id, isByWorker ? DisconnectCause.BY_WORKER : DisconnectCause.BY_SIDECAR);
         }
     }
 
@@ -282,7 +283,8 @@ final class WorkerSimulation {
             }
         } else if (lock.millis >= Math.max(shard.freeAt, shard.elsewhereUntil)) {
             // Shards know no priority, so each member gets its part of those that other pods have.
-            boolean comesLast = kind == LockKind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
+            boolean comesLast =
+                    kind == LockKind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
             shard.wasElsewhere = lock.hasStandby && (!campaigns || comesLast || random.nextBoolean());
             if (shard.wasElsewhere) {
                 requireFree(shard, "another pod");
@@ -333,7 +335,8 @@ final class WorkerSimulation {
         }
     }
 
-    WorkerCoordinator.PollResponse poll(ModelWorker worker, WorkerCoordinator running, WorkerCoordinator.PollRequest pollRequest) {
+    WorkerCoordinator.PollResponse poll(
+            ModelWorker worker, WorkerCoordinator running, WorkerCoordinator.PollRequest pollRequest) {
         List<ModelTerm> orphans = lock.held.stream()
                 .filter(term -> pollRequest.wantsNewTerm() && !term.isHandingOver() && isOrphanFor(term, worker))
                 .toList();
@@ -344,7 +347,10 @@ final class WorkerSimulation {
         isPolling = false;
         long pollAfter = response.pollAfter().toMillis();
         require(pollAfter > 0 && pollAfter <= 3_400, WorkerRule.PROTOCOL, () -> "poll after " + pollAfter);
-        require(!pollRequest.wantsNewTerm() || lock.status == Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
+        require(
+                !pollRequest.wantsNewTerm() || lock.status == Status.PRESENT,
+                WorkerRule.TRUE_STATUS,
+                lock.status::toString);
         for (ModelTerm term : lock.held) {
             Duration validFor = response.validityByTerm().get(term);
             if (validFor != null) {

@@ -47,7 +47,8 @@ enum WorkersFault {
         @Override
         boolean mayGrantValidity(TermAssignment it, PollRequest pollRequest, long workerNumber) {
             return switch (fault) {
-                case SHARES_A_TERM -> it.phase == Phase.ASSIGNED || super.mayGrantValidity(it, pollRequest, workerNumber);
+                case SHARES_A_TERM ->
+                    it.phase == Phase.ASSIGNED || super.mayGrantValidity(it, pollRequest, workerNumber);
                 case GIVES_A_RESUMED_TERM_TO_ANYONE ->
                     it.phase == Phase.WORKER_UNKNOWN || super.mayGrantValidity(it, pollRequest, workerNumber);
                 case LETS_A_STANDBY_CONTINUE -> super.mayGrantValidity(it, pollRequest, TermAssignment.NEVER);
@@ -75,7 +76,8 @@ enum WorkersFault {
 
         @Override
         boolean haveAllOneShotWorkersExited() {
-            return fault != NEVER_FORGETS_A_WORKER && (fault == FORGETS_EACH_WORKER || super.haveAllOneShotWorkersExited());
+            return fault != NEVER_FORGETS_A_WORKER
+                    && (fault == FORGETS_EACH_WORKER || super.haveAllOneShotWorkersExited());
         }
 
         @Override
@@ -129,7 +131,10 @@ enum WorkersFault {
         @Override
         Duration grantValidity(TermAssignment it, PollRequest pollRequest) {
             return super.grantValidity(
-                    it, fault == NEVER_PROLONGS ? new PollRequest(pollRequest.workerId(), Set.of(), false, pollRequest.runsOnce()) : pollRequest);
+                    it,
+                    fault == NEVER_PROLONGS
+                            ? new PollRequest(pollRequest.workerId(), Set.of(), false, pollRequest.runsOnce())
+                            : pollRequest);
         }
     }
 }

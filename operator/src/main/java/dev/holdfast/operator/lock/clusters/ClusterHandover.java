@@ -30,7 +30,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
 
     private static final String REASON_REQUESTED = "HandOverRequested";
     private static final String REASON_FAILED = "HandOverFailed";
-    private static final String RETRY_ADVICE = "; to ask again, change the annotation, for example by a word after the name";
+    private static final String RETRY_ADVICE =
+            "; to ask again, change the annotation, for example by a word after the name";
 
     private static final int MAX_REQUEST_CHARS = 300;
 
@@ -56,8 +57,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         if (text.isEmpty()) {
             return Optional.empty();
         }
-        String requestText =
-                text.substring(0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_REQUEST_CHARS)));
+        String requestText = text.substring(
+                0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_REQUEST_CHARS)));
         Optional<ClusterHandover> before =
                 fromStatus(lock).filter(it -> it.request.request().equals(requestText));
         if (before.filter(it -> it.isDone() || it.reason.equals(REASON_FAILED)).isPresent()) {
@@ -72,7 +73,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                             + " external.clusters can move to a cluster; remove the annotation"));
         }
         Optional<Long> token = before.map(it -> it.request.fencingToken());
-        return sharedLock.flatMap(it -> advance(requestText, token, it))
+        return sharedLock
+                .flatMap(it -> advance(requestText, token, it))
                 .or(() -> before.filter(_ -> token.isPresent()))
                 .or(() -> Optional.of(
                         of(requestText, null, "NotHeld", "the request waits until the Redis nodes show a holder")));
@@ -97,7 +99,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                         requestText,
                         token.get(),
                         REASON_FAILED,
-                        "no pod of cluster " + cluster + " took the lock, but " + lease.holder() + " did" + RETRY_ADVICE);
+                        "no pod of cluster " + cluster + " took the lock, but " + lease.holder() + " did"
+                                + RETRY_ADVICE);
             }
             return token.isEmpty() && StandbyReadyCondition.queuedCandidateCount(sharedLock, cluster) == 0
                     ? of(
@@ -150,9 +153,13 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
             return sharedLock.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
         }
         Stream<MoveRequest> others = sharedLock.sharing().others().stream()
-                .map(cluster -> ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, "")))
-                .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet ? onSharedSet.request().stream() : Stream.empty());
-        return sharedLock.lease()
+                .map(cluster ->
+                        ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, "")))
+                .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet
+                        ? onSharedSet.request().stream()
+                        : Stream.empty());
+        return sharedLock
+                .lease()
                 .flatMap(lease -> Stream.concat(pendingRequest(lock).stream(), others)
                         .filter(request -> request.token() == lease.token())
                         .findFirst())

@@ -50,6 +50,7 @@ sealed interface ClusterLockReport {
         }
         return new OnSharedSet(
                 Integer.parseInt(found.group(1)),
-                Optional.ofNullable(found.group(2)).map(token -> new MoveRequest(Long.parseLong(token), found.group(3))));
+                Optional.ofNullable(found.group(2))
+                        .map(token -> new MoveRequest(Long.parseLong(token), found.group(3))));
     }
 }

@@ -43,7 +43,9 @@ public record CrossClusterStatus(
                 cluster,
                 remoteLease(sharedLock).filter(_ -> pods.leases().isEmpty()).map(CrossClusterStatus::toStatusHolder),
                 sharedLock.map(SharedLock::otherPausingClusters).orElse(List.of()),
-                cluster.map(_ -> sharedLock.map(it -> StandbyReadyCondition.of(lock, pods, it)).orElse(StandbyReadyCondition.UNKNOWN)),
+                cluster.map(_ -> sharedLock
+                        .map(it -> StandbyReadyCondition.of(lock, pods, it))
+                        .orElse(StandbyReadyCondition.UNKNOWN)),
                 ClusterHandover.next(lock, cluster.isPresent(), sharedLock),
                 sharedSetNotNamed);
     }

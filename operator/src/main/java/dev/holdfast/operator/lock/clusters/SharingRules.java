@@ -70,7 +70,9 @@ public final class SharingRules {
         return shared.stream()
                 .filter(_ -> !isSettled)
                 .filter(set -> hasNoExplicitNodeSet(lock)
-                        || notes.apply(set).map(ClusterLockReport::parse).anyMatch(ClusterLockReport.OnSharedSet.class::isInstance))
+                        || notes.apply(set)
+                                .map(ClusterLockReport::parse)
+                                .anyMatch(ClusterLockReport.OnSharedSet.class::isInstance))
                 .map(set -> set.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(set -> new Waiting(
@@ -117,7 +119,8 @@ public final class SharingRules {
      * Withholds the Redis nodes from a lock that should name a shared node set and does not. A lock that already has a
      * configuration keeps its nodes, and a lock that waits for a node set migration keeps that reason.
      */
-    public static NodeSetResolution blockIfSharedSetNotNamed(NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
+    public static NodeSetResolution blockIfSharedSetNotNamed(
+            NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
         return notNamed.isPresent() && configuration.isEmpty() && !waitsToMove ? notNamed.get() : nodes;
@@ -129,13 +132,18 @@ public final class SharingRules {
      * @param configuration the configuration that the lock's sidecars read last
      */
     public static NodeSetResolution checkSharedSetUsable(
-            DistributedLock lock, NodeSetResolution nodes, Optional<SharedLock> sharedLock, Optional<String> configuration) {
+            DistributedLock lock,
+            NodeSetResolution nodes,
+            Optional<SharedLock> sharedLock,
+            Optional<String> configuration) {
         if (!(nodes instanceof Ready ready) || ready.nodes().sharing().isEmpty()) {
             return nodes;
         }
         boolean isFirst = isFirstConfigurationFor(nodes, configuration);
         return checkSpecIsShareable(lock)
-                .or(() -> sharedLock.flatMap(SharedLock::exclusionReason).map(it -> new Waiting(it.reason(), it.message())))
+                .or(() -> sharedLock
+                        .flatMap(SharedLock::exclusionReason)
+                        .map(it -> new Waiting(it.reason(), it.message())))
                 .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
                 .<NodeSetResolution>map(refusal -> refusal)
                 .orElse(nodes);
@@ -192,7 +200,8 @@ public final class SharingRules {
             }
             if (note != null && ClusterLockReport.parse(note) instanceof ClusterLockReport.OnOtherNodes) {
                 return Optional.of(new Waiting(
-                        "OtherNodesElsewhere", otherNodesMessage(cluster, ready.nodes().name())));
+                        "OtherNodesElsewhere",
+                        otherNodesMessage(cluster, ready.nodes().name())));
             }
         }
         return Optional.empty();

@@ -32,12 +32,14 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
             return UNKNOWN;
         }
         // The wait queue on the Redis nodes lists only pods that campaign, so otherwise use the operators' reports.
-        boolean hasQueue =
-                lock.getSpec().mode() == Mode.Leader && sharedLock.pausingClusters().isEmpty();
+        boolean hasQueue = lock.getSpec().mode() == Mode.Leader
+                && sharedLock.pausingClusters().isEmpty();
         List<ClusterShare> clusters = sharedLock.sharing().clusters().stream()
                 .map(cluster -> new ClusterShare(
                         cluster,
-                        hasQueue ? queuedCandidateCount(sharedLock, cluster) : reportedCandidateCount(sharedLock, cluster, pods),
+                        hasQueue
+                                ? queuedCandidateCount(sharedLock, cluster)
+                                : reportedCandidateCount(sharedLock, cluster, pods),
                         sharedLock.pausingClusters().contains(cluster) ? true : null))
                 .toList();
         String missing = clusters.stream()
@@ -62,7 +64,8 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         if (cluster.equals(sharedLock.sharing().cluster())) {
             return pods.candidateCount();
         }
-        return !sharedLock.unresponsiveClusters().contains(cluster) && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
+        return !sharedLock.unresponsiveClusters().contains(cluster)
+                        && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
                 ? onSharedSet.candidates()
                 : 0;
     }

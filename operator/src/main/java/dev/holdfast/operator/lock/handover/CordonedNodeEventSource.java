@@ -83,7 +83,9 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     @Override
     public void start() {
         super.start();
-        startWatch().completeOnTimeout(false, INITIAL_SYNC_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+        startWatch()
+                .completeOnTimeout(false, INITIAL_SYNC_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .join();
     }
 
     /** Returns the cordon state of the pod's Kubernetes node. Does not block. */
@@ -109,7 +111,9 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     }
 
     private synchronized void retryWatchIfDue() {
-        if (isRunning() && latestInformer == null && nanoClock.getAsLong() - lastWatchAttemptNanos >= FORBIDDEN_RETRY_DELAY.toNanos()) {
+        if (isRunning()
+                && latestInformer == null
+                && nanoClock.getAsLong() - lastWatchAttemptNanos >= FORBIDDEN_RETRY_DELAY.toNanos()) {
             var _ = startWatch();
         }
     }
@@ -157,7 +161,9 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     }
 
     private void onCordonChanged(String kubernetesNode) {
-        cordons.values().removeIf(cordonState -> !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
+        cordons.values()
+                .removeIf(cordonState ->
+                        !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
         refreshCordonState(kubernetesNode);
         if (isRunning()) {
             locksOnKubernetesNode.apply(kubernetesNode).distinct().forEach(this::propagateEvent);

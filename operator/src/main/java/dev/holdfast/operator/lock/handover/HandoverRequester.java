@@ -85,7 +85,8 @@ public final class HandoverRequester {
     public void request(DistributedLock lock, Succession succession) {
         updateBackoffAnnotations(lock, succession);
         replanWithLiveReads(lock, succession)
-                .ifPresent(confirmed -> confirmed.dueHandovers().forEach(plannedHandover -> request(lock, confirmed, plannedHandover)));
+                .ifPresent(confirmed ->
+                        confirmed.dueHandovers().forEach(plannedHandover -> request(lock, confirmed, plannedHandover)));
     }
 
     /**
@@ -106,7 +107,10 @@ public final class HandoverRequester {
                 .orElse(CordonState.NONE);
         return reads.readLock(lock)
                 .map(current -> plan(
-                        current, withoutLostStandbys(reads.readPods(cached.pods())), confirmedCordons, new ApplyErrors()));
+                        current,
+                        withoutLostStandbys(reads.readPods(cached.pods())),
+                        confirmedCordons,
+                        new ApplyErrors()));
     }
 
     /**
@@ -115,8 +119,8 @@ public final class HandoverRequester {
      */
     private LockHolders withoutLostStandbys(LockHolders pods) {
         List<Pod> gated = pods.livePods().stream()
-                .filter(pod ->
-                        LockHolders.hasReadinessGate(pods.lock(), pod) && !pods.holderPods().contains(pod))
+                .filter(pod -> LockHolders.hasReadinessGate(pods.lock(), pod)
+                        && !pods.holderPods().contains(pod))
                 .toList();
         Set<String> lost = reads.findLostKubernetesNodes(gated);
         List<Pod> rest = pods.livePods().stream()
@@ -197,7 +201,10 @@ public final class HandoverRequester {
         String annotation = Nomination.annotationName(pods.lock());
         for (HeldLease heldLease : pods.leases()) {
             if (isOnProbation(succession, heldLease)
-                    && !succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD).isAfter(succession.now())) {
+                    && !succession
+                            .heldSince(heldLease)
+                            .plus(Succession.STABILIZATION_PERIOD)
+                            .isAfter(succession.now())) {
                 patches.removeAnnotation(heldLease.pod(), annotation);
             }
         }
@@ -214,7 +221,9 @@ public final class HandoverRequester {
                                 Long.toString(named.token()),
                                 named.failureMessage(pod.name()));
                         patches.annotate(
-                                pod.pod(), annotation, named.withFailureReported().annotationValue());
+                                pod.pod(),
+                                annotation,
+                                named.withFailureReported().annotationValue());
                     });
         }
     }
@@ -230,7 +239,7 @@ public final class HandoverRequester {
     private static boolean hasNominationFailed(Pod pod, Nomination named, LockHolders pods) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && pods.leases().stream()
-                        .noneMatch(heldLease ->
-                                heldLease.token() == named.token() || heldLease.pod().equals(pod));
+                        .noneMatch(heldLease -> heldLease.token() == named.token()
+                                || heldLease.pod().equals(pod));
     }
 }

@@ -22,7 +22,8 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
 
     private static final Duration MAX_BACKOFF = Duration.ofDays(1);
     static final int MAX_ATTEMPT_COUNT = 9999;
-    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
+    private static final Pattern ANNOTATION_FORMAT =
+            Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
 
     static String annotationName(String lock) {
         return "named.holdfast.dev/" + lock;
@@ -33,7 +34,8 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
      * a later lease, which shows that it took and kept the lock.
      */
     static Optional<Nomination> of(String lock, Pod pod) {
-        Matcher found = ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), ""));
+        Matcher found =
+                ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), ""));
         if (!found.matches()) {
             return Optional.empty();
         }

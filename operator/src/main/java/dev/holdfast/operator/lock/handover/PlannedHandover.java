@@ -52,7 +52,8 @@ record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause,
         });
         if (HandoverPolicy.of(cause).tracksNominations() && !successor.isHolderOf(hold)) {
             Nomination named = Nomination.next(Nomination.of(lock, successor.pod()), hold.token(), now);
-            patches.add(new AnnotationPatch(successor.pod(), Map.of(Nomination.annotationName(lock), named.annotationValue())));
+            patches.add(new AnnotationPatch(
+                    successor.pod(), Map.of(Nomination.annotationName(lock), named.annotationValue())));
         }
         patches.add(new AnnotationPatch(
                 hold.pod(),

@@ -19,14 +19,16 @@ import java.util.regex.Pattern;
  */
 record PodFailure(long token, int count, Instant failedAt, boolean wasReplacedByCordonedPod) {
 
-    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( cordon)?");
+    private static final Pattern ANNOTATION_FORMAT =
+            Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( cordon)?");
 
     static String annotationName(String lock) {
         return "failed.holdfast.dev/" + lock;
     }
 
     static Optional<PodFailure> of(String lock, Pod pod) {
-        return Optional.of(ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), "")))
+        return Optional.of(ANNOTATION_FORMAT.matcher(
+                        pod.getMetadata().getAnnotations().getOrDefault(annotationName(lock), "")))
                 .filter(Matcher::matches)
                 .map(found -> new PodFailure(
                         Long.parseLong(found.group(1)),

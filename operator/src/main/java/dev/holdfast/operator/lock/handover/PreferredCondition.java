@@ -68,7 +68,10 @@ public record PreferredCondition(String reason, String message, Optional<Instant
             String holds = holder.name() + " holds the lock and has "
                     + formatLabels(prefer.subList(holder.preferenceRank(), holder.preferenceRank() + 1));
             return new PreferredCondition(
-                    REASON_BEST_POD_HOLDS, holder.preferenceRank() == 0 ? holds : holds + "; " + missingLabelsMessage(prefer.subList(0, holder.preferenceRank())));
+                    REASON_BEST_POD_HOLDS,
+                    holder.preferenceRank() == 0
+                            ? holds
+                            : holds + "; " + missingLabelsMessage(prefer.subList(0, holder.preferenceRank())));
         }
         if (better.stream().anyMatch(pod -> successor.equals(Optional.of(pod.name())))) {
             return new PreferredCondition(
@@ -95,7 +98,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
     }
 
     /** Explains why the lock has not yet moved to a better pod that is able to take over. */
-    private static PreferredCondition explainDelayedHandover(Succession succession, HeldLease heldLease, RankedPod pod) {
+    private static PreferredCondition explainDelayedHandover(
+            Succession succession, HeldLease heldLease, RankedPod pod) {
         RankedPod holder = succession.holder(heldLease);
         Optional<String> bond = holder.whyHandoverIsHarmful();
         if (bond.isPresent()) {
@@ -115,7 +119,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         // If the pod has restarted since its failed attempt, report that it is settling, unless its backoff ends later.
         Optional<Nomination> failure = succession
                 .failedNomination(heldLease, pod)
-                .filter(named -> !ready.isAfter(named.nominatedAt()) || named.backoffEnd().isAfter(ready.plus(STABILIZATION_PERIOD)))
+                .filter(named -> !ready.isAfter(named.nominatedAt())
+                        || named.backoffEnd().isAfter(ready.plus(STABILIZATION_PERIOD)))
                 .filter(named -> named.backoffEnd().isAfter(succession.now()));
         if (failure.isPresent()) {
             return new PreferredCondition(
@@ -133,7 +138,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         String what = held.isAfter(ready) ? "but " + holder.name() + " has held the lock" : "ready";
         return new PreferredCondition(
                 "BetterPodSettling",
-                pod.name() + " is better, " + what + " for " + minutes + " of " + STABILIZATION_PERIOD.toMinutes() + " minutes",
+                pod.name() + " is better, " + what + " for " + minutes + " of " + STABILIZATION_PERIOD.toMinutes()
+                        + " minutes",
                 Optional.of(since.plus(Duration.ofMinutes(minutes + 1))));
     }
 

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
  * @param wouldYield whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
-record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloadUid, int preferenceRank, boolean wouldYield) {
+record RankedPod(
+        Pod pod, CordonState cordon, boolean isOutdated, String workloadUid, int preferenceRank, boolean wouldYield) {
 
     /**
      * Orders the pods that can work, the best first. All causes share this order, and the lock moves to a worse pod
@@ -89,8 +90,8 @@ record RankedPod(Pod pod, CordonState cordon, boolean isOutdated, String workloa
     boolean isCrashLooping() {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getContainerStatuses().stream())
-                .anyMatch(container ->
-                        !LockHolders.isRunning(container) && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
+                .anyMatch(container -> !LockHolders.isRunning(container)
+                        && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
     /**

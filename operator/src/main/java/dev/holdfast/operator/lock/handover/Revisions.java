@@ -66,7 +66,8 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
             return !areKnown;
         }
         return byPod.values().stream()
-                .anyMatch(other -> other.workloadUid.equals(own.workloadUid) && other.revisionNumber > own.revisionNumber);
+                .anyMatch(other ->
+                        other.workloadUid.equals(own.workloadUid) && other.revisionNumber > own.revisionNumber);
     }
 
     /** The uid of the pod's Deployment or StatefulSet, or an empty string if the pod has no known revision. */

@@ -75,11 +75,13 @@ final class RolloutPolicy implements HandoverPolicy {
         String lock = succession.pods().lock();
         long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
-                .filter(token -> HandoverCause.recordedCause(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
+                .filter(token ->
+                        HandoverCause.recordedCause(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
                 .orElse(0L);
         return succession.pods().livePods().stream()
                 .anyMatch(other -> HandoverCause.lastResignRequest(lock, other)
-                        .filter(request -> request.successor().equals(pod.name()) && request.token() != heldLease.token())
+                        .filter(request ->
+                                request.successor().equals(pod.name()) && request.token() != heldLease.token())
                         .filter(request -> request.token() >= unreadyTermToken)
                         .filter(request -> HandoverCause.recordedCause(lock, other, request.token())
                                         .orElse(ROLLOUT)

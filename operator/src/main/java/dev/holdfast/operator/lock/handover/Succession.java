@@ -72,13 +72,17 @@ public record Succession(
             Supplier<Revisions> revisions,
             Instant now) {
         RecentTerms terms = new RecentTerms(history, now);
-        Succession withoutRevisions = new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
+        Succession withoutRevisions =
+                new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
         boolean mayMove = withoutRevisions.managedLeases().stream()
-                .filter(heldLease -> !isHolderTerminating(heldLease) || withoutRevisions.pendingCause(heldLease).isPresent())
+                .filter(heldLease -> !isHolderTerminating(heldLease)
+                        || withoutRevisions.pendingCause(heldLease).isPresent())
                 .map(withoutRevisions::holder)
                 .anyMatch(holder -> Stream.of(HandoverCause.values())
                         .anyMatch(cause -> HandoverPolicy.of(cause).needsRevisions(withoutRevisions, holder)));
-        return mayMove ? new Succession(spec, pods, terms, rankPods(spec, pods, cordons, revisions.get()), now) : withoutRevisions;
+        return mayMove
+                ? new Succession(spec, pods, terms, rankPods(spec, pods, cordons, revisions.get()), now)
+                : withoutRevisions;
     }
 
     private static List<RankedPod> rankPods(
@@ -103,7 +107,8 @@ public record Succession(
     public static Predicate<Pod> wouldYield(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
-                        .anyMatch(pod -> LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING));
+                        .anyMatch(pod ->
+                                LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING));
         return pod -> isWanted && LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED);
     }
 
@@ -111,14 +116,19 @@ public record Succession(
     List<PlannedHandover> dueHandovers() {
         List<PlannedHandover> transfers = new ArrayList<>();
         Map<Integer, String> successorBySlot = new HashMap<>();
-        pods.leases().forEach(heldLease -> pendingRequest(heldLease).ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
+        pods.leases()
+                .forEach(heldLease -> pendingRequest(heldLease)
+                        .ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
         for (HeldLease heldLease : managedLeases()) {
-            Predicate<RankedPod> isFree =
-                    pod -> pod.name().equals(successorBySlot.get(heldLease.slot())) || !successorBySlot.containsValue(pod.name());
-            replaceFailedSuccessor(heldLease, isFree).or(() -> findDueHandover(heldLease, isFree)).ifPresent(plannedHandover -> {
-                successorBySlot.put(heldLease.slot(), plannedHandover.successor().name());
-                transfers.add(plannedHandover);
-            });
+            Predicate<RankedPod> isFree = pod -> pod.name().equals(successorBySlot.get(heldLease.slot()))
+                    || !successorBySlot.containsValue(pod.name());
+            replaceFailedSuccessor(heldLease, isFree)
+                    .or(() -> findDueHandover(heldLease, isFree))
+                    .ifPresent(plannedHandover -> {
+                        successorBySlot.put(
+                                heldLease.slot(), plannedHandover.successor().name());
+                        transfers.add(plannedHandover);
+                    });
         }
         return transfers;
     }
@@ -149,10 +159,12 @@ public record Succession(
                 .flatMap(request -> rankedPods.stream()
                         .filter(pod -> pod.name().equals(request.successor()))
                         .findAny())
-                .filter(pod -> !pod.isHolderOf(heldLease) && pod.whyCannotWork(pods.lock()).isPresent());
+                .filter(pod -> !pod.isHolderOf(heldLease)
+                        && pod.whyCannotWork(pods.lock()).isPresent());
         return pendingCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
-                    .filter(pod -> isFree.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
+                    .filter(pod ->
+                            isFree.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
                     .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(heldLease));
@@ -175,15 +187,17 @@ public record Succession(
                 .toList();
         boolean haveExpired = failed.stream()
                 .flatMap(pod -> PodFailure.of(pods.lock(), pod).stream())
-                .allMatch(failure -> failure.backoffEnd().plus(FAILURE_RESET_DELAY).isBefore(now));
+                .allMatch(failure ->
+                        failure.backoffEnd().plus(FAILURE_RESET_DELAY).isBefore(now));
         return haveExpired ? failed : List.of();
     }
 
     /** The next time at which a hand-over becomes due even if no pod changes. */
     Optional<Instant> nextDueTime() {
         return movableLeases().stream()
-                .flatMap(heldLease ->
-                        applicableCauses(heldLease).flatMap(cause -> successorCandidates(heldLease, cause).map(pod -> earliestHandoverTime(heldLease, pod, cause))))
+                .flatMap(heldLease -> applicableCauses(heldLease)
+                        .flatMap(cause -> successorCandidates(heldLease, cause)
+                                .map(pod -> earliestHandoverTime(heldLease, pod, cause))))
                 .filter(now::isBefore)
                 .min(Comparator.naturalOrder());
     }
@@ -196,7 +210,9 @@ public record Succession(
     }
 
     List<HeldLease> movableLeases() {
-        return managedLeases().stream().filter(heldLease -> !isHolderTerminating(heldLease)).toList();
+        return managedLeases().stream()
+                .filter(heldLease -> !isHolderTerminating(heldLease))
+                .toList();
     }
 
     /**
@@ -209,11 +225,15 @@ public record Succession(
     /** The causes that may move the lock from this holder, the most urgent first. */
     private Stream<HandoverCause> applicableCauses(HeldLease heldLease) {
         Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).isMandatory();
-        if (isHolderTerminating(heldLease) || pendingCause(heldLease).filter(isMandatory.negate()).isPresent()) {
+        if (isHolderTerminating(heldLease)
+                || pendingCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
-        return pendingRequest(heldLease).isPresent() || holder(heldLease).whyHandoverIsHarmful().isPresent() ? all.filter(isMandatory) : all;
+        return pendingRequest(heldLease).isPresent()
+                        || holder(heldLease).whyHandoverIsHarmful().isPresent()
+                ? all.filter(isMandatory)
+                : all;
     }
 
     /** The pods that can work and that this cause favors over the holder, the best first. */
@@ -221,12 +241,13 @@ public record Succession(
         RankedPod holder = holder(heldLease);
         HandoverPolicy policy = HandoverPolicy.of(cause);
         return rankedPods.stream()
-                .filter(pod ->
-                        policy.isBetter(this, pod, holder) && pod.whyCannotTakeOver(pods).isEmpty());
+                .filter(pod -> policy.isBetter(this, pod, holder)
+                        && pod.whyCannotTakeOver(pods).isEmpty());
     }
 
     private boolean isDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
-        return !earliestHandoverTime(heldLease, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, heldLease, pod);
+        return !earliestHandoverTime(heldLease, pod, cause).isAfter(now)
+                && !HandoverPolicy.of(cause).isExcluded(this, heldLease, pod);
     }
 
     /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */
@@ -257,16 +278,21 @@ public record Succession(
 
     /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
     Optional<ResignRequest> pendingRequest(HeldLease heldLease) {
-        return HandoverCause.lastResignRequest(pods.lock(), heldLease.pod()).filter(request -> request.token() == heldLease.token());
+        return HandoverCause.lastResignRequest(pods.lock(), heldLease.pod())
+                .filter(request -> request.token() == heldLease.token());
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
     private Optional<HandoverCause> pendingCause(HeldLease heldLease) {
-        return pendingRequest(heldLease).flatMap(_ -> HandoverCause.recordedCause(pods.lock(), heldLease.pod(), heldLease.token()));
+        return pendingRequest(heldLease)
+                .flatMap(_ -> HandoverCause.recordedCause(pods.lock(), heldLease.pod(), heldLease.token()));
     }
 
     RankedPod holder(HeldLease heldLease) {
-        return rankedPods.stream().filter(pod -> pod.isHolderOf(heldLease)).findAny().orElseThrow();
+        return rankedPods.stream()
+                .filter(pod -> pod.isHolderOf(heldLease))
+                .findAny()
+                .orElseThrow();
     }
 
     Instant heldSince(HeldLease heldLease) {

@@ -52,8 +52,10 @@ final class UnreadyPolicy implements HandoverPolicy {
     @Override
     public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         // If a readiness probe passes only in the holder, a former holder still looks ready for a while after its term.
-        Optional<Instant> staleReadinessEnd =
-                succession.recentTerms().lastTermEndIfReadyAsHolder(pod).map(end -> end.plus(Succession.STABILIZATION_PERIOD));
+        Optional<Instant> staleReadinessEnd = succession
+                .recentTerms()
+                .lastTermEndIfReadyAsHolder(pod)
+                .map(end -> end.plus(Succession.STABILIZATION_PERIOD));
         return Stream.of(
                         Optional.of(gracePeriodEnd(succession, heldLease, pod)),
                         warmUpEnd(succession, heldLease),
@@ -88,13 +90,20 @@ final class UnreadyPolicy implements HandoverPolicy {
 
     /** When the holder turned unready. Empty if it is ready, or has been unready since before its term. */
     private static Optional<Instant> turnedUnreadyInTermAt(Succession succession, HeldLease heldLease) {
-        return succession.holder(heldLease).unreadySince().filter(since -> !since.isBefore(termStart(succession, heldLease)));
+        return succession
+                .holder(heldLease)
+                .unreadySince()
+                .filter(since -> !since.isBefore(termStart(succession, heldLease)));
     }
 
     /** When the term started. That is earlier than {@link Succession#heldSince} if a restarted sidecar has resumed the lease. */
     private static Instant termStart(Succession succession, HeldLease heldLease) {
         Instant reported = succession.heldSince(heldLease);
-        return succession.recentTerms().termStart(heldLease).filter(reported::isAfter).orElse(reported);
+        return succession
+                .recentTerms()
+                .termStart(heldLease)
+                .filter(reported::isAfter)
+                .orElse(reported);
     }
 
     @Override

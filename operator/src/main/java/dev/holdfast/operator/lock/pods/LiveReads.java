@@ -62,11 +62,13 @@ public class LiveReads {
         List<Pod> current = new ArrayList<>(cached.allPods());
         cached.livePods().stream()
                 .sorted(Comparator.comparing(pod -> !cached.holderPods().contains(pod)
-                        && !cached.unreportedHolders().contains(pod.getMetadata().getName())))
+                        && !cached.unreportedHolders()
+                                .contains(pod.getMetadata().getName())))
                 .limit(MAX_POD_READS)
                 .forEach(old -> {
                     current.remove(old);
-                    readPod(old).filter(pod -> pod.getMetadata()
+                    readPod(old)
+                            .filter(pod -> pod.getMetadata()
                                     .getUid()
                                     .equals(old.getMetadata().getUid()))
                             .filter(pod -> LockHolders.locksOf(pod).contains(cached.lock()))

@@ -62,7 +62,8 @@ public record LockHolders(
         Set<String> renewingUnreportedHolders) {
 
     /** The message of a pod's condition after Redis has contradicted it. Later leaders of the operator look for it. */
-    static final String CONTRADICTED_MESSAGE = "Redis shows that its lease has ended, and its sidecar has not reported that";
+    static final String CONTRADICTED_MESSAGE =
+            "Redis shows that its lease has ended, and its sidecar has not reported that";
 
     /**
      * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
@@ -81,7 +82,12 @@ public record LockHolders(
             Pod pod, int slot, long token, @Nullable String since) {}
 
     /** Creates a snapshot from the pods' reports alone, before any comparison with Redis. */
-    LockHolders(String lock, List<HeldLease> leases, List<Pod> staleClaimants, List<Pod> livePods, Collection<Pod> allPods) {
+    LockHolders(
+            String lock,
+            List<HeldLease> leases,
+            List<Pod> staleClaimants,
+            List<Pod> livePods,
+            Collection<Pod> allPods) {
         this(lock, leases, staleClaimants, livePods, allPods, List.of(), Set.of(), Set.of());
     }
 
@@ -126,7 +132,8 @@ public record LockHolders(
      * Returns a copy with the results of a check against Redis: which reported leases have ended, and which pods hold a
      * lease without reporting it.
      */
-    public LockHolders contradictedBy(Predicate<HeldLease> hasEnded, Set<String> unreportedPods, Set<String> renewingPods) {
+    public LockHolders contradictedBy(
+            Predicate<HeldLease> hasEnded, Set<String> unreportedPods, Set<String> renewingPods) {
         return new LockHolders(
                 lock,
                 leases.stream().filter(hasEnded.negate()).toList(),
@@ -152,9 +159,13 @@ public record LockHolders(
                 .collect(toSet());
         return of(lock, current)
                 .contradictedBy(
-                        heldLease -> unchanged.contains(heldLease.pod.getMetadata().getName()) && !hasLeaseIn(leases, heldLease.pod),
+                        heldLease ->
+                                unchanged.contains(heldLease.pod.getMetadata().getName())
+                                        && !hasLeaseIn(leases, heldLease.pod),
                         unreportedHolders.stream().filter(unchanged::contains).collect(toSet()),
-                        renewingUnreportedHolders.stream().filter(unchanged::contains).collect(toSet()));
+                        renewingUnreportedHolders.stream()
+                                .filter(unchanged::contains)
+                                .collect(toSet()));
     }
 
     /**
@@ -191,7 +202,8 @@ public record LockHolders(
 
     private static boolean hasLeaseIn(List<HeldLease> leases, Pod pod) {
         return leases.stream()
-                .anyMatch(heldLease -> heldLease.pod
+                .anyMatch(heldLease -> heldLease
+                        .pod
                         .getMetadata()
                         .getName()
                         .equals(pod.getMetadata().getName()));
@@ -271,7 +283,8 @@ public record LockHolders(
                 .stream()
                 .filter(condition -> condition.getType().equals("Held"))
                 .anyMatch(held -> held.getStatus().equals("True")
-                        || isBetween(Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER_GRACE_PERIOD), now));
+                        || isBetween(
+                                Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER_GRACE_PERIOD), now));
     }
 
     private static boolean isBetween(Instant time, Instant from, Instant to) {
@@ -396,7 +409,8 @@ public record LockHolders(
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> reportedLease(lock, pod, condition))
                 // The condition of a shard owner is true as well, but names no slot. ShardClaims handles those pods.
-                .filter(heldLease -> heldLease.token != 0 || ShardClaims.shardReport(lock, pod).isEmpty());
+                .filter(heldLease -> heldLease.token != 0
+                        || ShardClaims.shardReport(lock, pod).isEmpty());
     }
 
     /**
@@ -481,7 +495,8 @@ public record LockHolders(
      */
     static boolean haveAllContainersExited(Pod pod) {
         return isTerminated(pod)
-                && sidecarStatus(pod).anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getState()))
+                && sidecarStatus(pod)
+                        .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getState()))
                 && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::isRunning);
     }
 
@@ -491,7 +506,8 @@ public record LockHolders(
 
     /** Whether the kubelet has restarted the pod's sidecar. */
     public static boolean hasRestartedSidecar(Pod pod) {
-        return sidecarStatus(pod).anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
+        return sidecarStatus(pod)
+                .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
     /** Whether the pod's sidecar has exited with the code for an invalid configuration. */

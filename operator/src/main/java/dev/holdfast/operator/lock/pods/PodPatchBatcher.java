@@ -82,8 +82,8 @@ final class PodPatchBatcher {
                 merged.put(name, merge(before, fields));
             } else if (merged.get(name) instanceof List<?> before && value instanceof List<?> conditions) {
                 List<Object> all = new ArrayList<>(before);
-                all.removeIf(
-                        old -> conditions.stream().anyMatch(added -> conditionType(added).equals(conditionType(old))));
+                all.removeIf(old -> conditions.stream()
+                        .anyMatch(added -> conditionType(added).equals(conditionType(old))));
                 all.addAll(conditions);
                 merged.put(name, all);
             } else {

@@ -85,7 +85,8 @@ public final class ShardClaims {
      * the tie, so that the status is deterministic.
      */
     private static HeldLease newerLease(HeldLease one, HeldLease other) {
-        Comparator<HeldLease> order = Comparator.comparingLong(HeldLease::token).thenComparing(heldLease -> name(heldLease.pod()));
+        Comparator<HeldLease> order =
+                Comparator.comparingLong(HeldLease::token).thenComparing(heldLease -> name(heldLease.pod()));
         return order.compare(one, other) >= 0 ? one : other;
     }
 

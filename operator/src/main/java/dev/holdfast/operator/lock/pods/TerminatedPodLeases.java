@@ -29,20 +29,29 @@ public final class TerminatedPodLeases {
     public record LastLeases(String pod, Map<Integer, Long> tokens, boolean haveContainersExited) {}
 
     public synchronized void onUpdate(Pod before, Pod updated) {
-        if (!before.getMetadata().getUid().equals(updated.getMetadata().getUid()) || LockHolders.haveAllContainersExited(before)) {
+        if (!before.getMetadata().getUid().equals(updated.getMetadata().getUid())
+                || LockHolders.haveAllContainersExited(before)) {
             return;
         }
         for (String lock : LockHolders.locksOf(updated)) {
             boolean isStopping = LockHolders.notHeldCause(lock, updated).equals(Optional.of(Cause.STOPPING));
-            if (isStopping || LockHolders.isTerminated(updated) || updated.getMetadata().getDeletionTimestamp() != null) {
+            if (isStopping
+                    || LockHolders.isTerminated(updated)
+                    || updated.getMetadata().getDeletionTimestamp() != null) {
                 PodLockKey podLockKey = new PodLockKey(
                         updated.getMetadata().getNamespace(),
                         lock,
                         updated.getMetadata().getUid());
                 Map<Integer, Long> tokens = LockHolders.reportedTokens(lock, before);
-                Optional.ofNullable(leasesByPod.get(podLockKey)).ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
+                Optional.ofNullable(leasesByPod.get(podLockKey))
+                        .ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
                 if (!tokens.isEmpty()) {
-                    leasesByPod.putLast(podLockKey, new LastLeases(updated.getMetadata().getName(), tokens, LockHolders.haveAllContainersExited(updated)));
+                    leasesByPod.putLast(
+                            podLockKey,
+                            new LastLeases(
+                                    updated.getMetadata().getName(),
+                                    tokens,
+                                    LockHolders.haveAllContainersExited(updated)));
                 }
                 if (leasesByPod.size() > MAX_TRACKED_PODS) {
                     leasesByPod.pollFirstEntry();

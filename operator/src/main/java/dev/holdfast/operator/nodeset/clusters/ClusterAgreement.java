@@ -43,7 +43,8 @@ public record ClusterAgreement(String reason, String message) {
      * The failure reasons in order of precedence. Misconfigurations come first, because an unreached node may be
      * temporary.
      */
-    private static final List<String> REASON_PRECEDENCE = List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NOT_REACHED);
+    private static final List<String> REASON_PRECEDENCE =
+            List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NOT_REACHED);
 
     /**
      * How far the server IDs in a report may lag behind the report, which lists those of the previous polling round.
@@ -93,12 +94,14 @@ public record ClusterAgreement(String reason, String message) {
                 .filter(nodeIndex -> reading.servers().get(nodeIndex).isEmpty())
                 .mapToObj(nodeIndex -> notReached(sharing.cluster(), addresses.get(nodeIndex)));
         boolean isAnyRead = reading.servers().stream().anyMatch(Optional::isPresent);
-        Stream<ClusterAgreement> others =
-                sharing.others().stream().filter(_ -> isAnyRead).flatMap(cluster -> findMismatch(set, cluster, reading));
+        Stream<ClusterAgreement> others = sharing.others().stream()
+                .filter(_ -> isAnyRead)
+                .flatMap(cluster -> findMismatch(set, cluster, reading));
         return Stream.concat(others, own)
                 .min(Comparator.comparingInt(found -> REASON_PRECEDENCE.indexOf(found.reason)))
                 .orElseGet(() -> new ClusterAgreement(
-                        REASON_SAME_SERVERS, "the clusters " + String.join(", ", sharing.clusters()) + " reach the same servers"));
+                        REASON_SAME_SERVERS,
+                        "the clusters " + String.join(", ", sharing.clusters()) + " reach the same servers"));
     }
 
     private static ClusterAgreement clusterNameTaken(RedisNodeSet set, String cluster, String identity) {
@@ -152,11 +155,13 @@ public record ClusterAgreement(String reason, String message) {
         if (reportedServerId.equals(ClusterReport.NO_SERVER)) {
             return Optional.of(notReached(cluster, address));
         }
-        return localView.filter(server -> !server.id().equals(reportedServerId))
+        return localView
+                .filter(server -> !server.id().equals(reportedServerId))
                 .map(server -> server.uptime().compareTo(report.age().plus(MAX_REPORT_LAG)) < 0
                         ? notReached(cluster, address) // The server may have restarted since the report.
                         : new ClusterAgreement(
-                                REASON_SERVER_MISMATCH, "cluster " + cluster + " reaches another server at " + address));
+                                REASON_SERVER_MISMATCH,
+                                "cluster " + cluster + " reaches another server at " + address));
     }
 
     private static ClusterAgreement notReached(String cluster, String address) {

@@ -118,6 +118,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     }
 
     private NodeSetResources resources(String fingerprint) {
-        return new NodeSetResources(singleNodeSpec(), names(), new StartupFiles(fingerprint, false, NodeSetNames.usesTls(set)));
+        return new NodeSetResources(
+                singleNodeSpec(), names(), new StartupFiles(fingerprint, false, NodeSetNames.usesTls(set)));
     }
 }

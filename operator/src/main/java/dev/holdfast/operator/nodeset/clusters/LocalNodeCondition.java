@@ -28,7 +28,8 @@ public record LocalNodeCondition(String reason, String message) {
                                 + "; see whether its pod runs, and whether that address leads to its Service: kubectl get -n "
                                 + node.names().namespace() + " pod/" + pod + " service/" + node.objectName())
                 : new LocalNodeCondition(
-                        REASON_REACHABLE, "Redis node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
+                        REASON_REACHABLE,
+                        "Redis node " + node.name() + " runs as pod " + pod + ", and answers at " + address);
     }
 
     public void addTo(Conditions conditions) {

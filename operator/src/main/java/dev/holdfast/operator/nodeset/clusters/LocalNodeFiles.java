@@ -3,9 +3,9 @@ package dev.holdfast.operator.nodeset.clusters;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.UserProvidedCa;
 import dev.holdfast.operator.certificates.UserProvidedCa.UnusableAuthorityException;
-import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
@@ -61,14 +61,16 @@ final class LocalNodeFiles {
         }
     }
 
-    static LocalNodeFiles of(LocalNode node, ExternalCredentialsSecret login, Instant now) throws UnusableCredentialsException {
+    static LocalNodeFiles of(LocalNode node, ExternalCredentialsSecret login, Instant now)
+            throws UnusableCredentialsException {
         Optional<String> defect = login.validationError();
         if (defect.isPresent() && login.value(SidecarFiles.PASSWORD).isEmpty()) {
             throw new UnusableCredentialsException(defect.get());
         }
         String where = "in Secret " + login.name() + ", ";
         NodeClient.Credentials credentials = login.credentials();
-        if (!USERNAME_PATTERN.matcher(credentials.user()).matches() || credentials.user().equals("default")) {
+        if (!USERNAME_PATTERN.matcher(credentials.user()).matches()
+                || credentials.user().equals("default")) {
             throw new UnusableCredentialsException(where + "write a username of letters, digits, '.', '_', ':' and '-',"
                     + " such as holdfast; the user default is switched off");
         }
@@ -104,7 +106,9 @@ final class LocalNodeFiles {
      */
     String write(SecretStore store, Instant now) {
         NodeSetNames names = node.names();
-        String certificate = certificateAuthority.map(it -> ensureCertificate(it, store, now)).orElse("");
+        String certificate = certificateAuthority
+                .map(it -> ensureCertificate(it, store, now))
+                .orElse("");
         Optional<Secret> before = store.find(names.namespace(), names.nodeFilesSecretName());
         String salt = secretValue(before, SALT_KEY).isEmpty() ? NodeFiles.newPassword() : secretValue(before, SALT_KEY);
         String users = NodeUser.file(List.of(user));
@@ -128,7 +132,8 @@ final class LocalNodeFiles {
     private String ensureCertificate(UserProvidedCa signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.tlsSecretName());
-        ChainAndKey stored = new ChainAndKey(secretValue(before, NodeFiles.CERTIFICATE_FILE), secretValue(before, NodeFiles.PRIVATE_KEY_FILE));
+        ChainAndKey stored = new ChainAndKey(
+                secretValue(before, NodeFiles.CERTIFICATE_FILE), secretValue(before, NodeFiles.PRIVATE_KEY_FILE));
         ChainAndKey current = signer.renewIfDue(stored, node.endpoint().host(), now);
         write(
                 store,
@@ -146,8 +151,8 @@ final class LocalNodeFiles {
 
     private void write(SecretStore store, Optional<Secret> before, String name, Map<String, String> texts) {
         NodeSetNames names = node.names();
-        Secret wanted =
-                SecretStore.secretBuilder(names.setName(), names.namespace(), name, texts).build();
+        Secret wanted = SecretStore.secretBuilder(names.setName(), names.namespace(), name, texts)
+                .build();
         wanted.addOwnerReference(node.set());
         store.write(before, wanted);
     }

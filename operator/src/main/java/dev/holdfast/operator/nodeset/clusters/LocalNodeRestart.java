@@ -53,7 +53,8 @@ final class LocalNodeRestart {
      * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
      * returned plan counts only this cluster's node.
      */
-    ReplacementPlan restartIfOutdated(AppliedNode appliedNode, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+    ReplacementPlan restartIfOutdated(
+            AppliedNode appliedNode, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
         LocalNode node = appliedNode.node();
         if (appliedNode.statefulSet().isEmpty()) {
             return waitingUntil("Redis node " + node.name() + " has a StatefulSet");
@@ -62,7 +63,8 @@ final class LocalNodeRestart {
         Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
         errors.runRequired("Pod", () -> replacement.syncReadinessGates(List.of(statefulSet), asPod));
-        boolean isTerminating = appliedNode.pod()
+        boolean isTerminating = appliedNode
+                .pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
         if (isTerminating || own.state() != State.Voting) {
@@ -71,7 +73,8 @@ final class LocalNodeRestart {
                 return true;
             });
         }
-        ReplacementPlan.NodeUpdateState nodeUpdateState = ReplacementPlan.NodeUpdateState.of(statefulSet, ReplacementPlan.VoteState.UNKNOWN);
+        ReplacementPlan.NodeUpdateState nodeUpdateState =
+                ReplacementPlan.NodeUpdateState.of(statefulSet, ReplacementPlan.VoteState.UNKNOWN);
         if (nodeUpdateState.isUpToDate()) {
             return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
@@ -102,7 +105,8 @@ final class LocalNodeRestart {
         return switch (own.state()) {
             case Voting -> false;
             case Quarantined -> true;
-            case Unreachable -> !areContainersReady(pod) || CREDENTIAL_MISMATCH_ERRORS.stream().anyMatch(reason::contains);
+            case Unreachable ->
+                !areContainersReady(pod) || CREDENTIAL_MISMATCH_ERRORS.stream().anyMatch(reason::contains);
         };
     }
 

@@ -75,14 +75,18 @@ public final class LocalNodes {
         return LocalNode.of(set, clusterName).map(node -> {
             errors.applyOptional("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
             errors.applyOptional(
-                    "NetworkPolicy", () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.applyOptional("PodDisruptionBudget", () -> dependents.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
+                    "NetworkPolicy",
+                    () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
+            errors.applyOptional(
+                    "PodDisruptionBudget",
+                    () -> dependents.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
             Optional<String> credentialsError = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
                 files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, login, end));
                 errors.applyRequired("Secret", () -> files.write(store, wallClock.instant()))
-                        .ifPresent(fingerprint -> errors.applyOptional("StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
+                        .ifPresent(fingerprint -> errors.applyOptional(
+                                "StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
                 credentialsError = Optional.of(String.valueOf(e.getMessage()));
             }
@@ -107,13 +111,16 @@ public final class LocalNodes {
     }
 
     private void applyStatefulSet(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
-        List<StatefulSet> present =
-                findCached(context, StatefulSet.class, node.objectName()).stream().toList();
+        List<StatefulSet> present = findCached(context, StatefulSet.class, node.objectName()).stream()
+                .toList();
         dependents.statefulSets.apply(
-                node.set(), List.of(node.statefulSet(fingerprint, dependents.platformAssignsUserIds, present)), context);
+                node.set(),
+                List.of(node.statefulSet(fingerprint, dependents.platformAssignsUserIds, present)),
+                context);
     }
 
-    private static <R extends HasMetadata> Optional<R> findCached(Context<RedisNodeSet> context, Class<R> kind, String name) {
+    private static <R extends HasMetadata> Optional<R> findCached(
+            Context<RedisNodeSet> context, Class<R> kind, String name) {
         return context.getSecondaryResourcesAsStream(kind)
                 .filter(found -> found.getMetadata().getName().equals(name))
                 .findAny();

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.nodeset.clusters;
 
-import dev.holdfast.operator.nodeset.clusters.SharedLock.LockContenders;
 import dev.holdfast.operator.nodeset.clusters.SharedLock.ActiveLease;
+import dev.holdfast.operator.nodeset.clusters.SharedLock.LockContenders;
 import dev.holdfast.redlock.redis.LockCensus;
 import dev.holdfast.redlock.redis.LockCensus.ShownLease;
 import java.time.Duration;
@@ -39,8 +39,8 @@ final class LockObservations {
         }
         // Ignore a lease that has not changed for its whole duration. The entry of a vanished holder stays in Redis
         // until another pod takes over the lock.
-        Optional<ActiveLease> renewed = lastLease.filter(
-                        it -> nowNanos - leaseChangedAtNanos <= it.length().toNanos())
+        Optional<ActiveLease> renewed = lastLease
+                .filter(it -> nowNanos - leaseChangedAtNanos <= it.length().toNanos())
                 .map(it -> new ActiveLease(it.holder().pod(), it.holder().token()));
         renewed.ifPresent(it -> lastSeenNanosByPod.put(it.holder(), nowNanos));
         census.waiters().forEach(waiter -> lastSeenNanosByPod.put(waiter, nowNanos));

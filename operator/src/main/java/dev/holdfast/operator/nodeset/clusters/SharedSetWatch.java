@@ -126,7 +126,10 @@ final class SharedSetWatch implements AutoCloseable {
             for (var set = dependencies.set.get(); set.isPresent() && !stopped; set = dependencies.set.get()) {
                 pollAndReportErrors(set.get());
                 // Poll faster while a note is not yet published, because a new lock waits for that.
-                Thread.sleep(publishedNotes.keySet().containsAll(writtenNotes.keySet()) ? POLL_INTERVAL : POLL_INTERVAL.dividedBy(10));
+                Thread.sleep(
+                        publishedNotes.keySet().containsAll(writtenNotes.keySet())
+                                ? POLL_INTERVAL
+                                : POLL_INTERVAL.dividedBy(10));
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -140,8 +143,9 @@ final class SharedSetWatch implements AutoCloseable {
         try {
             poll(set);
         } catch (KubernetesClientException e) {
-            updateAgreement(ClusterAgreement.nodesNotRead("the operator cannot read the namespace kube-system, which identifies this"
-                    + " cluster (status " + e.getCode() + "); upgrade the chart's release with clusterName"));
+            updateAgreement(ClusterAgreement.nodesNotRead(
+                    "the operator cannot read the namespace kube-system, which identifies this" + " cluster (status "
+                            + e.getCode() + "); upgrade the chart's release with clusterName"));
         } catch (RuntimeException e) {
             ClusterAgreement failed =
                     ClusterAgreement.nodesNotRead("the operator cannot read the Redis nodes; its log says why");
@@ -161,8 +165,9 @@ final class SharedSetWatch implements AutoCloseable {
         }
         Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusters(set));
         NodeClient.Credentials login = credentials;
-        NodeSet shared =
-                nodeClient.withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());
+        NodeSet shared = nodeClient
+                .withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set)))
+                .sharedBy(sharing.ownFirst());
         Set<String> names = dependencies.locks.lockNamesOn(set);
         String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_ANNOTATION, "");
         Map<String, String> notes = dependencies.locks.notesToPublish(set);
@@ -200,7 +205,9 @@ final class SharedSetWatch implements AutoCloseable {
 
     private void recordSharedLocks(RedisNodeSet set, Set<String> own) {
         Set<String> shared = new HashSet<>(own);
-        otherClusterReports.values().forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
+        otherClusterReports
+                .values()
+                .forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
         recordedLocks.retainAll(shared);
         shared.stream().filter(recordedLocks::add).forEach(lock -> {
             if (!dependencies.records.createIfAbsent(

@@ -102,7 +102,8 @@ public final class SharedSets implements AutoCloseable {
         SharedSetWatch.Dependencies dependencies = new SharedSetWatch.Dependencies(
                 clusterName,
                 this::readClusterId,
-                () -> nodeSetCache.apply(id)
+                () -> nodeSetCache
+                        .apply(id)
                         .filter(it -> it.getMetadata().getUid().equals(uid))
                         .filter(it -> NodeSetNames.sharingClusters(it).contains(clusterName)),
                 Objects.requireNonNull(locks),

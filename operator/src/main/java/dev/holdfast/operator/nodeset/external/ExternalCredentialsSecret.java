@@ -93,7 +93,11 @@ public final class ExternalCredentialsSecret {
     public List<Node> explainLoginFailures(NodeClient.InspectionResult found) {
         return found.nodes().stream()
                 .map(node -> found.failureCauses().get(node.name()) == FailureCause.PASSWORD_REFUSED
-                        ? new Node(node.name(), node.address(), node.state(), loginFailureCause() + " (" + node.reason() + ')')
+                        ? new Node(
+                                node.name(),
+                                node.address(),
+                                node.state(),
+                                loginFailureCause() + " (" + node.reason() + ')')
                         : node)
                 .toList();
     }

@@ -197,7 +197,9 @@ public final class NodeBootstrap {
 
         private static Progress fromCondition(Condition condition) {
             boolean isComplete = condition.getStatus().equals("True");
-            return isComplete || Set.of(REASON_NODES_STARTING, REASON_OBJECT_REFUSED).contains(condition.getReason())
+            return isComplete
+                            || Set.of(REASON_NODES_STARTING, REASON_OBJECT_REFUSED)
+                                    .contains(condition.getReason())
                     ? new Progress(isComplete, condition.getReason(), condition.getMessage())
                     : inProgress();
         }

@@ -28,11 +28,12 @@ public final class NodeCertificates {
      * @param isCopy whether the set's Secrets were copied from another set, whose CA must not be reused
      * @param trusted the distinct CA bundles that sidecars may currently have, the most reliable first
      */
-    public static Tls ensureCurrent(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
+    public static Tls ensureCurrent(
+            RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
         Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
-        Optional<Tls> stored =
-                secret.filter(it -> !isCopy && NodeDependentResources.ownsSecret(set, it)).map(Tls::read);
+        Optional<Tls> stored = secret.filter(it -> !isCopy && NodeDependentResources.ownsSecret(set, it))
+                .map(Tls::read);
         Map<String, String> texts = CertificateRenewal.renewIfDue(
                         Purpose.NODES,
                         stored.map(Tls::pemFiles).orElse(Map.of()),

@@ -51,7 +51,8 @@ public final class NodeDependentResources {
     /** Returns the cached StatefulSets of a set's Redis nodes, sorted by name. */
     public static List<StatefulSet> statefulSetsOf(RedisNodeSet set, Context<RedisNodeSet> context) {
         return context.getSecondaryResourcesAsStream(StatefulSet.class)
-                .filter(node -> NodeSetNames.isNodeStatefulSet(set, node.getMetadata().getName()))
+                .filter(node ->
+                        NodeSetNames.isNodeStatefulSet(set, node.getMetadata().getName()))
                 .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
                 .toList();
     }

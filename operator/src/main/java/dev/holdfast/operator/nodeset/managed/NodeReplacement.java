@@ -72,7 +72,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
         int size = set.getSpec().nodes();
         ReplacementPlan plan = ReplacementPlan.of(size, statefulSets, nodeStates);
         if (blockedUntil.isPresent()) {
-            return plan.postponedUntil("all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
+            return plan.postponedUntil(
+                    "all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
         }
         plan.nextToReplace()
                 .filter(node -> !hasTerminatingPod(statefulSets)
@@ -112,15 +113,17 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             String name = set.getMetadata().getName();
             if (nodeStates.isEmpty()
                     && isReady(set)
-                    && ReplacementPlan.NodeUpdateState.of(set, ReplacementPlan.VoteState.NOT_VOTING).isOutdated()) {
+                    && ReplacementPlan.NodeUpdateState.of(set, ReplacementPlan.VoteState.NOT_VOTING)
+                            .isOutdated()) {
                 // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
                 // passwords. Mark it as not voting, or its replacement would wait for the other nodes to vote.
                 setReadinessGate(set, false);
             }
             State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
             nodeStates.stream()
-                    .filter(node ->
-                            node.name().equals(name) && node.state() != stateMatchingReadiness && node.state() != State.Unreachable)
+                    .filter(node -> node.name().equals(name)
+                            && node.state() != stateMatchingReadiness
+                            && node.state() != State.Unreachable)
                     .forEach(node -> setReadinessGate(set, node.state() == State.Voting));
         }
     }
@@ -185,7 +188,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
      * @param nextToReplace the StatefulSet whose pod is replaced next
      * @param waitingFor what must happen before the next replacement
      */
-    public record ReplacementPlan(int nodeCount, int upToDateCount, Optional<String> nextToReplace, Optional<String> waitingFor) {
+    public record ReplacementPlan(
+            int nodeCount, int upToDateCount, Optional<String> nextToReplace, Optional<String> waitingFor) {
 
         /** Computes the plan from the StatefulSets and the inspected node states. */
         static ReplacementPlan of(int size, List<StatefulSet> sets, List<Node> seen) {
@@ -221,12 +225,20 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             if (members.size() < size) {
                 return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
-            int upToDateCount = (int) members.stream().filter(NodeUpdateState::isUpToDate).count();
-            Optional<String> outdatedNonVoting = firstMatchingName(members, nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.NOT_VOTING);
-            Optional<String> awaitedNode = firstMatchingName(members, nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.vote() != VoteState.VOTING);
-            Optional<String> unknown = firstMatchingName(members, nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.UNKNOWN);
+            int upToDateCount =
+                    (int) members.stream().filter(NodeUpdateState::isUpToDate).count();
+            Optional<String> outdatedNonVoting = firstMatchingName(
+                    members,
+                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.NOT_VOTING);
+            Optional<String> awaitedNode = firstMatchingName(
+                    members,
+                    nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.vote() != VoteState.VOTING);
+            Optional<String> unknown = firstMatchingName(
+                    members,
+                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.UNKNOWN);
             Optional<String> anyOutdated = firstMatchingName(members, NodeUpdateState::isOutdated);
-            Optional<String> nextToReplace = outdatedNonVoting.or(() -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));
+            Optional<String> nextToReplace = outdatedNonVoting.or(
+                    () -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));
             return new ReplacementPlan(
                     members.size(),
                     upToDateCount,
@@ -234,13 +246,16 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                     nextToReplace.isPresent() ? Optional.empty() : awaitedNode.map(node -> node + " votes again"));
         }
 
-        private static Optional<String> firstMatchingName(List<NodeUpdateState> members, Predicate<NodeUpdateState> predicate) {
+        private static Optional<String> firstMatchingName(
+                List<NodeUpdateState> members, Predicate<NodeUpdateState> predicate) {
             return members.stream().filter(predicate).findFirst().map(NodeUpdateState::node);
         }
 
         /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
         ReplacementPlan postponedUntil(String what) {
-            return nextToReplace.isEmpty() ? this : new ReplacementPlan(nodeCount, upToDateCount, Optional.empty(), Optional.of(what));
+            return nextToReplace.isEmpty()
+                    ? this
+                    : new ReplacementPlan(nodeCount, upToDateCount, Optional.empty(), Optional.of(what));
         }
 
         public boolean isComplete() {
@@ -252,7 +267,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             return isComplete()
                     ? progress
                     : progress
-                            + nextToReplace.map(node -> "; " + node + " is being replaced")
+                            + nextToReplace
+                                    .map(node -> "; " + node + " is being replaced")
                                     .or(() -> waitingFor.map(what -> "; waits until " + what))
                                     .orElse("");
         }
@@ -276,7 +292,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          * @param updatedReplicas how many of those pods have the current template
          * @param isGenerationObserved whether the controller has observed the StatefulSet's current generation
          */
-        public record NodeUpdateState(String node, VoteState vote, int replicas, int updatedReplicas, boolean isGenerationObserved) {
+        public record NodeUpdateState(
+                String node, VoteState vote, int replicas, int updatedReplicas, boolean isGenerationObserved) {
 
             public static NodeUpdateState of(StatefulSet set, VoteState voteState) {
                 StatefulSetStatus status = Objects.requireNonNullElseGet(set.getStatus(), StatefulSetStatus::new);

@@ -157,7 +157,8 @@ public final class NodeSetResources {
     public List<StatefulSet> statefulSets(
             boolean platformAssignsUserIds, Collection<StatefulSet> existing, Function<String, SpreadRule> spread) {
         return IntStream.range(0, spec.nodes())
-                .mapToObj(nodeIndex -> statefulSet(nodeIndex, platformAssignsUserIds, existing, spread.apply(names.nodeName(nodeIndex))))
+                .mapToObj(nodeIndex -> statefulSet(
+                        nodeIndex, platformAssignsUserIds, existing, spread.apply(names.nodeName(nodeIndex))))
                 .toList();
     }
 
@@ -182,7 +183,8 @@ public final class NodeSetResources {
      * @param operatorCidrs the source addresses of an operator that uses the host network, which most network plugins
      *     cannot match by label
      */
-    public NetworkPolicy networkPolicy(String operatorNamespace, boolean allowsAllNamespaces, List<String> operatorCidrs) {
+    public NetworkPolicy networkPolicy(
+            String operatorNamespace, boolean allowsAllNamespaces, List<String> operatorCidrs) {
         Map<String, String> labels = Labels.ofNodeSet(names.setName());
         NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK_POLICY_TEMPLATE)
                 .withMetadata(metadata(names.setWideObjectName(), labels))
@@ -197,7 +199,8 @@ public final class NodeSetResources {
         return policy;
     }
 
-    public StatefulSet statefulSet(int nodeIndex, boolean platformAssignsUserIds, Collection<StatefulSet> existing, SpreadRule spread) {
+    public StatefulSet statefulSet(
+            int nodeIndex, boolean platformAssignsUserIds, Collection<StatefulSet> existing, SpreadRule spread) {
         Map<String, String> labels = Labels.ofNode(names.setName(), nodeIndex);
         StatefulSet node = new StatefulSetBuilder(STATEFUL_SET_TEMPLATE)
                 .withMetadata(metadata(names.nodeName(nodeIndex), labels))
@@ -212,7 +215,9 @@ public final class NodeSetResources {
                         .addToLabels(spec.podLabels())
                         .addToLabels(labels)
                         .addToAnnotations(spec.podAnnotations())
-                        .addToAnnotations(CONFIG_HASH_ANNOTATION, NodeUser.hash(RedisConfiguration.render(spec) + files.fingerprint()))
+                        .addToAnnotations(
+                                CONFIG_HASH_ANNOTATION,
+                                NodeUser.hash(RedisConfiguration.render(spec) + files.fingerprint()))
                         .build());
         PodSpec pod = node.getSpec().getTemplate().getSpec();
         if (platformAssignsUserIds) {
@@ -250,7 +255,8 @@ public final class NodeSetResources {
 
     /** Returns the command of the Redis container. */
     static List<String> command(boolean hasStorage) {
-        List<String> command = new ArrayList<>(STATEFUL_SET_TEMPLATE.getSpec()
+        List<String> command = new ArrayList<>(STATEFUL_SET_TEMPLATE
+                .getSpec()
                 .getTemplate()
                 .getSpec()
                 .getContainers()
@@ -266,8 +272,8 @@ public final class NodeSetResources {
         redis.setImage(spec.image());
         redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
-        resources.setRequests(
-                RedisConfiguration.mergeQuantities(DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
+        resources.setRequests(RedisConfiguration.mergeQuantities(
+                DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
         resources.setLimits(RedisConfiguration.resourceLimits(spec));
         redis.setResources(resources);
         if (spec.tls() == Tls.On) {
@@ -275,7 +281,8 @@ public final class NodeSetResources {
         }
     }
 
-    private static void configureStorage(StatefulSet node, @Nullable Storage storage, Collection<StatefulSet> existing) {
+    private static void configureStorage(
+            StatefulSet node, @Nullable Storage storage, Collection<StatefulSet> existing) {
         StatefulSetSpec set = node.getSpec();
         if (storage == null) {
             set.setVolumeClaimTemplates(List.of());
@@ -314,9 +321,14 @@ public final class NodeSetResources {
         sources.add(
                 !files.hasFunctions()
                         ? projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
-                        : projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE, NodeFiles.FUNCTIONS_FILE));
+                        : projectFiles(
+                                names.nodeFilesSecretName(),
+                                RedisConfiguration.FILE_NAME,
+                                NodeFiles.ACL_FILE,
+                                NodeFiles.FUNCTIONS_FILE));
         if (files.hasCertificate()) {
-            sources.add(projectFiles(names.tlsSecretName(), NodeFiles.CA_FILE, NodeFiles.CERTIFICATE_FILE, NodeFiles.PRIVATE_KEY_FILE));
+            sources.add(projectFiles(
+                    names.tlsSecretName(), NodeFiles.CA_FILE, NodeFiles.CERTIFICATE_FILE, NodeFiles.PRIVATE_KEY_FILE));
         }
         return sources;
     }

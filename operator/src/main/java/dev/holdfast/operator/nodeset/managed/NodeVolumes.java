@@ -58,8 +58,8 @@ public record NodeVolumes(KubernetesClient client) {
      */
     void checkNotRestored(RedisNodeSet set, StatefulSet node) {
         Optional<PersistentVolumeClaim> restored = claimOf(node)
-                .filter(claim ->
-                        Labels.MANAGED_BY_VALUE.equals(claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
+                .filter(claim -> Labels.MANAGED_BY_VALUE.equals(
+                        claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
                 .filter(claim -> !claim.isMarkedForDeletion())
                 .filter(claim ->
                         !NodeBootstrap.isBootstrapped(set) || created(claim).isBefore(created(set)));
@@ -77,7 +77,8 @@ public record NodeVolumes(KubernetesClient client) {
                 ? Optional.empty()
                 : Optional.ofNullable(client.persistentVolumeClaims()
                         .inNamespace(node.getMetadata().getNamespace())
-                        .withName(NodeSetNames.volumeClaimName(node.getMetadata().getName()))
+                        .withName(
+                                NodeSetNames.volumeClaimName(node.getMetadata().getName()))
                         .get());
     }
 

@@ -22,7 +22,8 @@ final class PodPlatformSettings {
 
     private static final String ISTIO_DATAPLANE_MODE_LABEL = "istio.io/dataplane-mode";
 
-    private static final Map<String, String> MESH_OPT_OUT_LABELS = Map.of(ISTIO_DATAPLANE_MODE_LABEL, "none", "sidecar.istio.io/inject", "false");
+    private static final Map<String, String> MESH_OPT_OUT_LABELS =
+            Map.of(ISTIO_DATAPLANE_MODE_LABEL, "none", "sidecar.istio.io/inject", "false");
     private static final Map<String, String> MESH_OPT_OUT_ANNOTATIONS = Map.of("linkerd.io/inject", "disabled");
     private static final Map<String, String> LINUX_NODE_SELECTOR = Map.of("kubernetes.io/os", "linux");
 
@@ -38,10 +39,15 @@ final class PodPlatformSettings {
             return;
         }
         PodTemplateSpec template = node.getSpec().getTemplate();
-        template.getMetadata().setLabels(mergeWithDefaults(MESH_OPT_OUT_LABELS, template.getMetadata().getLabels()));
         template.getMetadata()
-                .setAnnotations(mergeWithDefaults(MESH_OPT_OUT_ANNOTATIONS, template.getMetadata().getAnnotations()));
-        template.getSpec().setNodeSelector(mergeWithDefaults(LINUX_NODE_SELECTOR, template.getSpec().getNodeSelector()));
+                .setLabels(mergeWithDefaults(
+                        MESH_OPT_OUT_LABELS, template.getMetadata().getLabels()));
+        template.getMetadata()
+                .setAnnotations(mergeWithDefaults(
+                        MESH_OPT_OUT_ANNOTATIONS, template.getMetadata().getAnnotations()));
+        template.getSpec()
+                .setNodeSelector(mergeWithDefaults(
+                        LINUX_NODE_SELECTOR, template.getSpec().getNodeSelector()));
     }
 
     /**

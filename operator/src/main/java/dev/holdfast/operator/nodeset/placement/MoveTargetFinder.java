@@ -70,7 +70,9 @@ final class MoveTargetFinder {
             if (hasSingleKubernetesNode(placement)) {
                 return MoveDecision.NoMove.SINGLE_KUBERNETES_NODE;
             }
-            return areReady && placement.unscheduledRedisNodes().isEmpty() ? findMove(set, placement) : MoveDecision.NoMove.PODS_NOT_READY;
+            return areReady && placement.unscheduledRedisNodes().isEmpty()
+                    ? findMove(set, placement)
+                    : MoveDecision.NoMove.PODS_NOT_READY;
         } catch (KubernetesClientException e) {
             return new MoveDecision.LookupFailed(e.getCode());
         }
@@ -83,7 +85,10 @@ final class MoveTargetFinder {
     private boolean hasSingleKubernetesNode(Placement placement) {
         String used = placement.sharedKubernetesNodes().getFirst();
         return placement.kubernetesNodeOf().values().stream().allMatch(used::equals)
-                && findKubernetesNode(Map.of(), kubernetesNode -> !name(kubernetesNode).equals(used) && !SchedulingPredicates.isControlPlane(kubernetesNode))
+                && findKubernetesNode(
+                                Map.of(),
+                                kubernetesNode -> !name(kubernetesNode).equals(used)
+                                        && !SchedulingPredicates.isControlPlane(kubernetesNode))
                         .isEmpty();
     }
 
@@ -93,10 +98,14 @@ final class MoveTargetFinder {
         return findKubernetesNode(
                         scheduling.nodeSelector(),
                         kubernetesNode -> SchedulingPredicates.isSchedulable(kubernetesNode, scheduling.tolerations())
-                                && !movableRedisNodes(placement, volumeCache, kubernetesNode).isEmpty())
+                                && !movableRedisNodes(placement, volumeCache, kubernetesNode)
+                                        .isEmpty())
                 .<MoveDecision>map(kubernetesNode ->
-                        new MoveDecision.Move(movableRedisNodes(placement, volumeCache, kubernetesNode).getFirst()))
-                .orElseGet(() -> volumeCache.wasAnyVolumeRead() ? MoveDecision.NoMove.VOLUMES_CANNOT_MOVE : MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
+                        new MoveDecision.Move(movableRedisNodes(placement, volumeCache, kubernetesNode)
+                                .getFirst()))
+                .orElseGet(() -> volumeCache.wasAnyVolumeRead()
+                        ? MoveDecision.NoMove.VOLUMES_CANNOT_MOVE
+                        : MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
     }
 
     private static List<String> movableRedisNodes(Placement placement, VolumeCache volumeCache, Node kubernetesNode) {
@@ -146,8 +155,10 @@ final class MoveTargetFinder {
 
         boolean canMoveTo(String node, Node kubernetesNode) {
             return set.getSpec().storage() == null
-                    || volumesByRedisNode.computeIfAbsent(node, this::read)
-                            .filter(volume -> !SchedulingPredicates.isLocal(volume) && SchedulingPredicates.canMount(kubernetesNode, volume))
+                    || volumesByRedisNode
+                            .computeIfAbsent(node, this::read)
+                            .filter(volume -> !SchedulingPredicates.isLocal(volume)
+                                    && SchedulingPredicates.canMount(kubernetesNode, volume))
                             .isPresent();
         }
 

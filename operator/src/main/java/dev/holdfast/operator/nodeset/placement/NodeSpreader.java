@@ -74,15 +74,21 @@ public final class NodeSpreader {
             MoveDecision remedy) {
 
         public SpreadRule spreadRuleFor(String node) {
-            return SpreadRule.choose(set, isBootstrapped, node, statefulSets, placement, remedy.equals(new MoveDecision.Move(node)));
+            return SpreadRule.choose(
+                    set, isBootstrapped, node, statefulSets, placement, remedy.equals(new MoveDecision.Move(node)));
         }
     }
 
     /** Determines where the Redis pods run and whether one can be moved. Changes nothing. */
     public PlacementAnalysis analyzePlacement(
-            RedisNodeSet set, List<StatefulSet> statefulSets, Collection<Pod> pods, boolean isBootstrapped, boolean areReady) {
+            RedisNodeSet set,
+            List<StatefulSet> statefulSets,
+            Collection<Pod> pods,
+            boolean isBootstrapped,
+            boolean areReady) {
         Placement placement = Placement.of(set, pods);
-        return new PlacementAnalysis(set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areReady));
+        return new PlacementAnalysis(
+                set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areReady));
     }
 
     /**
@@ -101,14 +107,19 @@ public final class NodeSpreader {
         }
         MoveHistory moveHistory = nodes.size() < size
                 ? MoveHistory.NONE
-                : MoveHistory.parse(nodes.getFirst().getMetadata().getAnnotations().get(MoveHistory.ANNOTATION));
+                : MoveHistory.parse(
+                        nodes.getFirst().getMetadata().getAnnotations().get(MoveHistory.ANNOTATION));
         if (placementAnalysis.remedy() instanceof MoveDecision.Move(String node)) {
-            boolean isDue = !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
+            boolean isDue =
+                    !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
             if (isDue && hasSeparatingRule(nodes, node) && isSafe.getAsBoolean()) {
-                errors.applyOptional("Eviction", () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
+                errors.applyOptional(
+                        "Eviction",
+                        () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
             }
         } else if (isPlacementStable(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
-            errors.applyOptional("StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
+            errors.applyOptional(
+                    "StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
         }
         return Optional.of(SpreadCondition.of(placementAnalysis, moveHistory, wallClock.instant()));
     }
@@ -129,7 +140,8 @@ public final class NodeSpreader {
                 && noMove != MoveDecision.NoMove.PODS_NOT_READY;
     }
 
-    private void move(PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, String node, MoveHistory moveHistory) {
+    private void move(
+            PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, String node, MoveHistory moveHistory) {
         if (evictor.hasTerminatingPod(nodes)) {
             return;
         }
@@ -138,14 +150,16 @@ public final class NodeSpreader {
                 .findAny()
                 .orElseThrow();
         // Record the move before the eviction, so that none goes uncounted.
-        writeMoveHistory(nodes.getFirst(), moveHistory.withMoveAt(wallClock.instant()).toAnnotationValue());
+        writeMoveHistory(
+                nodes.getFirst(), moveHistory.withMoveAt(wallClock.instant()).toAnnotationValue());
         if (evictor.evict(pod)) {
             String kubernetesNode = pod.getSpec().getNodeName();
             events.normal(
                     placementAnalysis.set(),
                     "MovingNode",
                     pod.getMetadata().getUid(),
-                    SpreadCondition.describeColocation(placementAnalysis.placement(), kubernetesNode) + "; the operator evicts the pod of " + node
+                    SpreadCondition.describeColocation(placementAnalysis.placement(), kubernetesNode)
+                            + "; the operator evicts the pod of " + node
                             + ", because another Kubernetes node can take it");
         }
     }
@@ -159,7 +173,8 @@ public final class NodeSpreader {
     private void writeMoveHistory(StatefulSet first, @Nullable String moves) {
         String version = first.getMetadata().getResourceVersion();
         var metadata = object("resourceVersion", version, "annotations", object(MoveHistory.ANNOTATION, moves));
-        client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), Json.serialize(object("metadata", metadata)));
+        client.resource(first)
+                .patch(PatchContext.of(PatchType.JSON_MERGE), Json.serialize(object("metadata", metadata)));
     }
 
     private static void ignoreStaleCacheErrors(Runnable write) {

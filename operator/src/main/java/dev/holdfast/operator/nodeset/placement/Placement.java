@@ -51,13 +51,16 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
         return kubernetesNodeOf.values().stream()
                 .distinct()
                 .filter(kubernetesNode -> redisNodesOn(kubernetesNode).size() > 1)
-                .sorted(Comparator.<String>comparingInt(kubernetesNode -> -redisNodesOn(kubernetesNode).size())
+                .sorted(Comparator.<String>comparingInt(
+                                kubernetesNode -> -redisNodesOn(kubernetesNode).size())
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
     }
 
     List<String> unscheduledRedisNodes() {
-        return redisNodes.stream().filter(node -> !kubernetesNodeOf.containsKey(node)).toList();
+        return redisNodes.stream()
+                .filter(node -> !kubernetesNodeOf.containsKey(node))
+                .toList();
     }
 
     /** Whether each Redis node runs on its own Kubernetes node. */
@@ -69,7 +72,8 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
      * Whether several Redis nodes that form a majority share one Kubernetes node, whose failure would lose the quorum.
      */
     boolean hasMajorityOnOneKubernetesNode() {
-        return sharedKubernetesNodes().stream().anyMatch(kubernetesNode -> redisNodesOn(kubernetesNode).size() > redisNodes.size() / 2);
+        return sharedKubernetesNodes().stream()
+                .anyMatch(kubernetesNode -> redisNodesOn(kubernetesNode).size() > redisNodes.size() / 2);
     }
 
     /**
@@ -79,7 +83,8 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
     List<String> candidatesToMoveTo(String kubernetesNode) {
         return sharedKubernetesNodes().stream()
                 .map(this::redisNodesOn)
-                .filter(neighbours -> neighbours.size() > redisNodesOn(kubernetesNode).size() + 1)
+                .filter(neighbours ->
+                        neighbours.size() > redisNodesOn(kubernetesNode).size() + 1)
                 .flatMap(neighbours -> neighbours.reversed().stream())
                 .toList();
     }

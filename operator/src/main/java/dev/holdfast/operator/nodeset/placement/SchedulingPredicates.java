@@ -40,12 +40,16 @@ final class SchedulingPredicates {
 
     /** Whether a Kubernetes node has a control plane taint. */
     static boolean isControlPlane(Node kubernetesNode) {
-        return kubernetesNode.getSpec().getTaints().stream().map(Taint::getKey).anyMatch(CONTROL_PLANE_TAINTS::contains);
+        return kubernetesNode.getSpec().getTaints().stream()
+                .map(Taint::getKey)
+                .anyMatch(CONTROL_PLANE_TAINTS::contains);
     }
 
     private static boolean tolerates(Toleration toleration, Taint taint) {
-        return (nullToEmpty(toleration.effect()).isEmpty() || nullToEmpty(toleration.effect()).equals(taint.getEffect()))
-                && (nullToEmpty(toleration.key()).isEmpty() || nullToEmpty(toleration.key()).equals(taint.getKey()))
+        return (nullToEmpty(toleration.effect()).isEmpty()
+                        || nullToEmpty(toleration.effect()).equals(taint.getEffect()))
+                && (nullToEmpty(toleration.key()).isEmpty()
+                        || nullToEmpty(toleration.key()).equals(taint.getKey()))
                 && ("Exists".equals(toleration.operator())
                         || nullToEmpty(toleration.value()).equals(nullToEmpty(taint.getValue())));
     }
@@ -74,9 +78,11 @@ final class SchedulingPredicates {
         Map<String, String> labels = kubernetesNode.getMetadata().getLabels();
         // matchFields supports only the node's name. An empty term matches nothing.
         return !(term.getMatchExpressions().isEmpty() && term.getMatchFields().isEmpty())
-                && term.getMatchExpressions().stream().allMatch(requirement -> matches(requirement, labels.get(requirement.getKey())))
+                && term.getMatchExpressions().stream()
+                        .allMatch(requirement -> matches(requirement, labels.get(requirement.getKey())))
                 && term.getMatchFields().stream()
-                        .allMatch(requirement -> matches(requirement, kubernetesNode.getMetadata().getName()));
+                        .allMatch(requirement -> matches(
+                                requirement, kubernetesNode.getMetadata().getName()));
     }
 
     private static boolean matches(NodeSelectorRequirement requirement, @Nullable String value) {

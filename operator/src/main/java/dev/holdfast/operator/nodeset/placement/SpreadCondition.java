@@ -28,7 +28,8 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
             return new SpreadCondition(REASON_SPREAD, "each Redis node has a Kubernetes node of its own", false);
         }
         boolean isRequired = placementAnalysis.set().getSpec().scheduling().spread() == Spread.Required;
-        boolean isEnforced = placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst()) == SpreadRule.APART_REQUIRED;
+        boolean isEnforced =
+                placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst()) == SpreadRule.APART_REQUIRED;
         if (placement.sharedKubernetesNodes().isEmpty()) {
             List<String> waiting = placement.unscheduledRedisNodes();
             return new SpreadCondition(
@@ -52,12 +53,14 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
                         + (isRequired && !isEnforced
                                 ? "; spread: Required takes effect when each Redis node has a Kubernetes node of its own"
                                 : ""),
-                reason.equals(REASON_MAJORITY_COLOCATED) && placementAnalysis.remedy() == MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
+                reason.equals(REASON_MAJORITY_COLOCATED)
+                        && placementAnalysis.remedy() == MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
     }
 
     /** Returns a message that lists the Redis nodes on one Kubernetes node. */
     static String describeColocation(Placement placement, String kubernetesNode) {
-        return "Kubernetes node " + kubernetesNode + " runs " + String.join(", ", placement.redisNodesOn(kubernetesNode));
+        return "Kubernetes node " + kubernetesNode + " runs "
+                + String.join(", ", placement.redisNodesOn(kubernetesNode));
     }
 
     private static String describeNextStep(PlacementAnalysis placementAnalysis, MoveHistory moveHistory, Instant now) {
@@ -68,8 +71,10 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
                         + " moves; make room on another Kubernetes node, then delete" + " the pod "
                         + NodeSetNames.podName(node);
             case MoveDecision.Move(String node)
-            when now.isBefore(moveHistory.backoffEndsAt()) -> "the operator moves " + node + " after " + moveHistory.backoffEndsAt();
-            case MoveDecision.Move(String node) -> "the operator moves " + node + " as soon as the set can spare its vote";
+            when now.isBefore(moveHistory.backoffEndsAt()) ->
+                "the operator moves " + node + " after " + moveHistory.backoffEndsAt();
+            case MoveDecision.Move(String node) ->
+                "the operator moves " + node + " as soon as the set can spare its vote";
             case MoveDecision.LookupFailed(int status) ->
                 "the operator cannot read the Kubernetes nodes or the volumes (status " + status
                         + "), so it moves no Redis node";

@@ -75,7 +75,8 @@ public enum SpreadRule {
      * the hard rule each one that restarts would stay Pending until the quorum is lost. A set in use therefore gets the
      * rule only once it is fully spread, and then keeps it.
      */
-    private static boolean canRequireSeparation(boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
+    private static boolean canRequireSeparation(
+            boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
         return existing.stream().anyMatch(node -> of(node) == APART_REQUIRED)
                 || placement.isSpread()
                 || (!isBootstrapped && placement.sharedKubernetesNodes().isEmpty());
@@ -104,7 +105,8 @@ public enum SpreadRule {
     public void applyTo(PodSpec pod, String set, int nodes) {
         LabelSelector others = new LabelSelector(List.of(), Labels.ofNodeSet(set));
         pod.getTopologySpreadConstraints().forEach(spread -> spread.setLabelSelector(others));
-        TopologySpreadConstraint hostConstraint = pod.getTopologySpreadConstraints().getFirst();
+        TopologySpreadConstraint hostConstraint =
+                pod.getTopologySpreadConstraints().getFirst();
         switch (this) {
             case SKEW_PREFERRED -> {}
             case SKEW_REQUIRED -> hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);

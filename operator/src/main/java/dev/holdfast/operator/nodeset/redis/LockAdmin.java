@@ -46,7 +46,11 @@ public final class LockAdmin {
      * @param nodeErrors a readable explanation for each node that did not count
      */
     public record PauseState(
-            boolean isPaused, boolean hasQuorum, long maxFencingToken, List<ActiveLease> leases, List<String> nodeErrors) {}
+            boolean isPaused,
+            boolean hasQuorum,
+            long maxFencingToken,
+            List<ActiveLease> leases,
+            List<String> nodeErrors) {}
 
     /**
      * A lease that may still be valid.
@@ -74,10 +78,12 @@ public final class LockAdmin {
          * @param displaced the pods of this cluster whose leases the nodes must no longer renew
          * @param watchFor how long to wait for releases
          */
-        public PauseState pauseFreeSlots(RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> displaced, Duration watchFor) {
+        public PauseState pauseFreeSlots(
+                RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> displaced, Duration watchFor) {
             // Displace only this cluster's pods. Only a pod's own operator knows whether it would keep working without
             // the lock.
-            Set<String> holders = lockNodes.sharing()
+            Set<String> holders = lockNodes
+                    .sharing()
                     .map(sharing -> displaced.stream()
                             .map(pod -> Sharing.holder(pod, sharing.cluster()))
                             .collect(Collectors.toSet()))
@@ -98,7 +104,8 @@ public final class LockAdmin {
                     survey.greatestToken(),
                     survey.leases().stream()
                             .map(lease -> new ActiveLease(
-                                    lockNodes.sharing()
+                                    lockNodes
+                                            .sharing()
                                             .map(sharing -> sharing.shortName(lease.holder()))
                                             .orElse(lease.holder()),
                                     lease.token(),
@@ -110,7 +117,10 @@ public final class LockAdmin {
 
     private static NodeSet toEngineNodeSet(SharedNodes nodes, LockFile.Nodes lockNodes) {
         NodeSet set = nodes.set(lockNodes.uid());
-        return lockNodes.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
+        return lockNodes
+                .sharing()
+                .map(sharing -> set.sharedBy(sharing.ownFirst()))
+                .orElse(set);
     }
 
     /** Creates the object that pauses a lock. This call does not access Redis. */
@@ -125,7 +135,8 @@ public final class LockAdmin {
      * {@code lockDelay}, because a query of the old pod may rely on a validity that its sidecar could not wait out.
      * Runs asynchronously, so that an unresponsive Redis node does not delay updating the Service for the next holder.
      */
-    public void releaseLeasesAsync(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> tokens) {
+    public void releaseLeasesAsync(
+            RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> tokens) {
         String holder = holderName(lockNodes, pod);
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
@@ -143,11 +154,13 @@ public final class LockAdmin {
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("mark-unreachable")
-                .start(() -> UnreachableHolderNotifier.mark(on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
+                .start(() -> UnreachableHolderNotifier.mark(
+                        on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
     }
 
     private static String holderName(LockFile.Nodes lockNodes, String pod) {
-        return lockNodes.sharing()
+        return lockNodes
+                .sharing()
                 .map(sharing -> Sharing.holder(pod, sharing.cluster()))
                 .orElse(pod);
     }
@@ -161,7 +174,9 @@ public final class LockAdmin {
     public boolean resume(RedisNodeSet set, LockFile.Nodes lockNodes, String lock) {
         try {
             return nodeClient.withAdminAccess(
-                    set, credentials.apply(set), it -> LockBar.lift(toEngineNodeSet(it, lockNodes), it.resolver(), lock));
+                    set,
+                    credentials.apply(set),
+                    it -> LockBar.lift(toEngineNodeSet(it, lockNodes), it.resolver(), lock));
         } catch (IllegalArgumentException _) {
             return false; // The set's status already reports the invalid configuration.
         }

@@ -44,9 +44,10 @@ public interface NodeClient {
      *
      * @param slots see {@link LockEntries#read}
      */
-    default LockEntriesSnapshot readEntries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
-        return new LockEntriesSnapshot(
-                withAdminAccess(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
+    default LockEntriesSnapshot readEntries(
+            RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+        return new LockEntriesSnapshot(withAdminAccess(
+                set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
     }
 
     /**
@@ -128,7 +129,8 @@ public interface NodeClient {
 
         /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
         @Override
-        public LockEntriesSnapshot readEntries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+        public LockEntriesSnapshot readEntries(
+                RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
             return delegate.readEntries(set, operator, slots);
         }
 

@@ -63,7 +63,10 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
         public static Tls read(Secret secret) {
             Map<String, String> pemFiles = new TreeMap<>();
             secret.getData().keySet().forEach(key -> pemFiles.put(key, SecretStore.decodedValue(secret, key)));
-            return new Tls(pemFiles, SecretStore.instantAnnotation(secret, TRUSTED_SINCE_ANNOTATION).orElse(Instant.EPOCH));
+            return new Tls(
+                    pemFiles,
+                    SecretStore.instantAnnotation(secret, TRUSTED_SINCE_ANNOTATION)
+                            .orElse(Instant.EPOCH));
         }
 
         public Secret toSecret(NodeSetNames names) {
@@ -86,10 +89,13 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * a new password, so the operator then replaces their pods.
      */
     public static NodeFiles read(Optional<Secret> nodes) {
-        String password =
-                nodes.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY)).orElse("");
+        String password = nodes.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY))
+                .orElse("");
         List<NodeUser> users =
-                nodes.map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, ACL_FILE))).orElse(List.of()).stream()
+                nodes
+                        .map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, ACL_FILE)))
+                        .orElse(List.of())
+                        .stream()
                         .filter(user -> user.rights() != Rights.EVERYTHING)
                         .toList();
         String functions =
@@ -151,7 +157,9 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      */
     public static NodeClient.Credentials credentials(Secret nodes) {
         return new NodeClient.Credentials(
-                OPERATOR_USERNAME, SecretStore.decodedValue(nodes, OPERATOR_PASSWORD_KEY), SecretStore.decodedValue(nodes, CA_FILE));
+                OPERATOR_USERNAME,
+                SecretStore.decodedValue(nodes, OPERATOR_PASSWORD_KEY),
+                SecretStore.decodedValue(nodes, CA_FILE));
     }
 
     /**
@@ -159,8 +167,8 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * change triggers a rolling update.
      */
     public String fingerprint() {
-        return NodeUser.hash(
-                operatorPassword + tls.map(files -> files.pemFiles().get(CERTIFICATE_FILE)).orElse(""));
+        return NodeUser.hash(operatorPassword
+                + tls.map(files -> files.pemFiles().get(CERTIFICATE_FILE)).orElse(""));
     }
 
     public static String newPassword() {

@@ -99,7 +99,8 @@ public final class RedisConfiguration {
      * memory that Redis does not count.
      */
     private static String maxMemory(RedisNodeSetSpec spec) {
-        return Quantity.getAmountInBytes(Objects.requireNonNull(resourceLimits(spec).get("memory")))
+        return Quantity.getAmountInBytes(
+                        Objects.requireNonNull(resourceLimits(spec).get("memory")))
                 .multiply(BigDecimal.valueOf(3))
                 .divideToIntegralValue(BigDecimal.valueOf(4))
                 .toBigInteger()

@@ -95,7 +95,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         Map<String, FailureCause> causes = new HashMap<>();
         for (int nodeIndex = 0; nodeIndex < seen.size(); nodeIndex++) {
             String name = NodeSetNames.nodeDisplayName(set, nodeIndex);
-            nodes.add(toNodeStatus(name, addresses.get(nodeIndex), seen.get(nodeIndex).status()));
+            nodes.add(toNodeStatus(
+                    name, addresses.get(nodeIndex), seen.get(nodeIndex).status()));
             seen.get(nodeIndex).cause().ifPresent(cause -> causes.put(name, cause));
         }
         return new InspectionResult(List.copyOf(nodes), Map.copyOf(causes));
@@ -164,7 +165,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
             });
             return uids.isEmpty() && !quarantineMonitors.containsKey(nodes)
                     ? Map.of()
-                    : quarantineMonitors.computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
+                    : quarantineMonitors
+                            .computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
                             .watch(uids, early);
         }
     }

@@ -14,7 +14,8 @@ class ClusterLockReportTest {
         Random random = new Random(36);
         Stream<ClusterLockReport> inside = Stream.<ClusterLockReport>generate(() -> new ClusterLockReport.OnSharedSet(
                         random.nextInt(100_000),
-                        Optional.of(new ClusterLockReport.MoveRequest(random.nextLong(1L << 52), "eu-" + random.nextInt(99)))
+                        Optional.of(new ClusterLockReport.MoveRequest(
+                                        random.nextLong(1L << 52), "eu-" + random.nextInt(99)))
                                 .filter(_ -> random.nextBoolean())))
                 .limit(500);
 

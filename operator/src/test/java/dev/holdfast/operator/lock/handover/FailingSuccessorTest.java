@@ -52,14 +52,16 @@ class FailingSuccessorTest {
                 .acquire("old")
                 .add("new", "a", 2);
 
-        assertThat(lock.reportFlags("old", holder).reportFlags("new", fresh).dueHandovers()).hasSize(isNamed ? 1 : 0);
+        assertThat(lock.reportFlags("old", holder).reportFlags("new", fresh).dueHandovers())
+                .hasSize(isNamed ? 1 : 0);
     }
 
     @Test
     void containersThatWaitForTheLockAreNoObstacle() {
         ContestedLock lock = rolloutUnderWay().annotate("new", PodContract.START_ANNOTATION, "WhenHeld");
 
-        assertThat(lock.ready("new", false).reportFlags("new", Flag.FAILING).dueHandovers()).containsExactly("old>new ROLLOUT");
+        assertThat(lock.ready("new", false).reportFlags("new", Flag.FAILING).dueHandovers())
+                .containsExactly("old>new ROLLOUT");
     }
 
     @Test

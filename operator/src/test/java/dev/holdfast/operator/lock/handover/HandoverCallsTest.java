@@ -51,7 +51,8 @@ class HandoverCallsTest {
                     new EventRecorder(client, clock),
                     _ -> CordonState.NONE,
                     clock);
-            handoverRequester.request(lock, handoverRequester.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
+            handoverRequester.request(
+                    lock, handoverRequester.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
         }
 
         assertThat(calls)

@@ -32,11 +32,14 @@ class ReleasedHandOversTest {
 
     @Test
     void requestToAnUnreadyHolderKeepsItsCauseAndItsAuthor() {
-        ResignRequest request = HandoverCause.lastResignRequest("web", unreadyHolder).orElseThrow();
+        ResignRequest request =
+                HandoverCause.lastResignRequest("web", unreadyHolder).orElseThrow();
 
         assertThat(request).isEqualTo(new ResignRequest(UNREADY_TOKEN, "web-2"));
-        assertThat(HandoverCause.recordedCause("web", unreadyHolder, UNREADY_TOKEN)).hasValue(HandoverCause.UNREADY);
-        assertThat(PlannedHandover.isFromOperator("web", unreadyHolder, request)).isTrue();
+        assertThat(HandoverCause.recordedCause("web", unreadyHolder, UNREADY_TOKEN))
+                .hasValue(HandoverCause.UNREADY);
+        assertThat(PlannedHandover.isFromOperator("web", unreadyHolder, request))
+                .isTrue();
     }
 
     @Test
@@ -46,6 +49,7 @@ class ReleasedHandOversTest {
     }
 
     private Set<Flag> flags(String pod) {
-        return LockHolders.conditionMessage("payments", version.object(Pod.class, pod)).flags();
+        return LockHolders.conditionMessage("payments", version.object(Pod.class, pod))
+                .flags();
     }
 }

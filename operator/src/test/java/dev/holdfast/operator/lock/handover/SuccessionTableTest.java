@@ -64,7 +64,9 @@ class SuccessionTableTest {
                         .filter(pod -> pod.whyCannotTakeOver(plan.pods()).isEmpty())
                         .map(RankedPod::name))
                 .containsExactlyElementsOf(given.successors());
-        assertThat(plan.holder(plan.pods().leases().getFirst()).whyHandoverIsHarmful().isPresent())
+        assertThat(plan.holder(plan.pods().leases().getFirst())
+                        .whyHandoverIsHarmful()
+                        .isPresent())
                 .isEqualTo(given.harmful());
     }
 

@@ -28,7 +28,8 @@ class SuccessionTest {
 
     @Test
     void theLockMovesBackOnceWhenThePreferredPodHasBeenReadyForFiveMinutes() {
-        ContestedLock lock = heldInZoneC(ZONES).advanceClock(ofHours(1)).add("a", "a").add("b", "b");
+        ContestedLock lock =
+                heldInZoneC(ZONES).advanceClock(ofHours(1)).add("a", "a").add("b", "b");
 
         assertThat(lock.run(ofSeconds(299)).moves()).isEmpty();
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("c>a PREFERENCE");
@@ -37,7 +38,8 @@ class SuccessionTest {
 
     @Test
     void aNewHolderKeepsTheLockForFiveMinutes() {
-        ContestedLock lock = heldInZoneC(ZONES).add("a", "a").advanceClock(ofHours(1)).acquire("c");
+        ContestedLock lock =
+                heldInZoneC(ZONES).add("a", "a").advanceClock(ofHours(1)).acquire("c");
 
         assertThat(lock.run(ofSeconds(299)).moves()).isEmpty();
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("c>a PREFERENCE");
@@ -259,7 +261,8 @@ class SuccessionTest {
             assertThat(end.rankedPods())
                     .as("seed %d", seed)
                     .filteredOn(pod -> pod.whyCannotTakeOver(end.pods()).isEmpty() && !pod.isCordoned())
-                    .noneMatch(pod -> holder.isCordoned() || (!pod.isOutdated() && pod.preferenceRank() < holder.preferenceRank()));
+                    .noneMatch(pod -> holder.isCordoned()
+                            || (!pod.isOutdated() && pod.preferenceRank() < holder.preferenceRank()));
             moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(250);
@@ -271,7 +274,9 @@ class SuccessionTest {
         for (int seed = 0; seed < 300; seed++) {
             ContestedLock lock = random(new Random(seed), true).run(ofDays(1));
             // Nine pauses are more than a day, and a rollout names each pod once.
-            assertThat(lock.requestedHandovers).as("seed %d", seed).hasSizeLessThanOrEqualTo(10 * lock.podsThatNeverAcquire.size() + 5);
+            assertThat(lock.requestedHandovers)
+                    .as("seed %d", seed)
+                    .hasSizeLessThanOrEqualTo(10 * lock.podsThatNeverAcquire.size() + 5);
             moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(1000);

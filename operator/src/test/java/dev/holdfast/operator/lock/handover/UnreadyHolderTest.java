@@ -46,7 +46,8 @@ class UnreadyHolderTest {
             60 | 15  | ''
             """)
     void aHolderThatTurnsUnreadyEarlyGetsMoreTime(int secondOfTerm, int seconds, String why) {
-        ContestedLock lock = heldByA(EXPOSED).advanceClock(ofSeconds(secondOfTerm)).ready("a", false);
+        ContestedLock lock =
+                heldByA(EXPOSED).advanceClock(ofSeconds(secondOfTerm)).ready("a", false);
 
         assertThat(why(lock)).isEqualTo(why);
         assertMovesAfter(seconds, "a>b UNREADY", lock);

@@ -52,7 +52,8 @@ class ExternalCredentialsSecretTest {
     private static ExternalCredentialsSecret login(Map<String, String> texts) {
         return new ExternalCredentialsSecret(
                 "login",
-                Optional.of(SecretStore.secretBuilder("shared", "shop", "login", texts).build()));
+                Optional.of(SecretStore.secretBuilder("shared", "shop", "login", texts)
+                        .build()));
     }
 
     private static ExternalCredentialsSecret login(String user, String password) {
@@ -60,7 +61,8 @@ class ExternalCredentialsSecretTest {
     }
 
     private Node inspect(ExternalCredentialsSecret login) {
-        return login.explainLoginFailures(nodes.inspect(set, login.credentials())).getFirst();
+        return login.explainLoginFailures(nodes.inspect(set, login.credentials()))
+                .getFirst();
     }
 
     /** A server that is new to the set is in quarantine, which only a user that has logged in can see. */
@@ -76,7 +78,9 @@ class ExternalCredentialsSecretTest {
     static Stream<Arguments> mistakes() {
         String refused = "the Redis node does not accept the username and the password in Secret login";
         return Stream.of(
-                Arguments.of(new ExternalCredentialsSecret("", Optional.empty()), "the node set has no external.credentialsSecret"),
+                Arguments.of(
+                        new ExternalCredentialsSecret("", Optional.empty()),
+                        "the node set has no external.credentialsSecret"),
                 Arguments.of(new ExternalCredentialsSecret("login", Optional.empty()), "Secret login does not exist"),
                 Arguments.of(
                         login(Map.of("redis-password", "right")),
@@ -111,7 +115,8 @@ class ExternalCredentialsSecretTest {
         Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time");
 
         assertThat(new ExternalCredentialsSecret("login", Optional.empty())
-                        .explainLoginFailures(new NodeClient.InspectionResult(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
+                        .explainLoginFailures(
+                                new NodeClient.InspectionResult(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
                 .containsExactly(silent);
     }
 }

@@ -112,7 +112,8 @@ class NodeTemplateTest {
         assertThat(now.getAffinity()).isEqualTo(before.getAffinity());
         assertThat(RedisConfiguration.render(
                         version.object(RedisNodeSet.class, "cluster").getSpec()))
-                .isEqualTo(SecretStore.decodedValue(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
+                .isEqualTo(
+                        SecretStore.decodedValue(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
     }
 
     /** Any difference would restart the pod at an upgrade. */

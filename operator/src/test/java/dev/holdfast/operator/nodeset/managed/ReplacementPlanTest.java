@@ -61,8 +61,9 @@ class ReplacementPlanTest {
 
     @Test
     void whileANodeHasNoStatefulSetNoneIsReplaced() {
-        List<NodeUpdateState> two =
-                List.of(new NodeUpdateState("node-0", VoteState.VOTING, 1, 0, true), new NodeUpdateState("node-1", VoteState.VOTING, 1, 0, true));
+        List<NodeUpdateState> two = List.of(
+                new NodeUpdateState("node-0", VoteState.VOTING, 1, 0, true),
+                new NodeUpdateState("node-1", VoteState.VOTING, 1, 0, true));
         assertThat(ReplacementPlan.of(3, two).nextToReplace()).isEmpty();
         assertThat(ReplacementPlan.of(3, two).isComplete()).isFalse();
     }

@@ -19,7 +19,9 @@ class MoveHistoryTest {
     private static List<Long> minutesOfAllMoves(int nodes) {
         List<Long> minutes = new ArrayList<>();
         Instant now = NOON;
-        for (MoveHistory moveHistory = MoveHistory.NONE; !moveHistory.isLimitReached(nodes); now = moveHistory.backoffEndsAt()) {
+        for (MoveHistory moveHistory = MoveHistory.NONE;
+                !moveHistory.isLimitReached(nodes);
+                now = moveHistory.backoffEndsAt()) {
             minutes.add(Duration.between(NOON, now).toMinutes());
             moveHistory = MoveHistory.parse(moveHistory.withMoveAt(now).toAnnotationValue());
         }

@@ -16,7 +16,8 @@ class PlacementTest {
         "abc, d, ''",
     })
     void aNodeMovesOnlyToAMachineWithFewerNeighbours(String machines, String target, String slots) {
-        assertThat(String.join(" ", Placements.of(machines).candidatesToMoveTo(target)).replace("holdfast-data-", ""))
+        assertThat(String.join(" ", Placements.of(machines).candidatesToMoveTo(target))
+                        .replace("holdfast-data-", ""))
                 .isEqualTo(slots);
     }
 

@@ -23,7 +23,8 @@ class SchedulingPredicatesTest {
 
     @Test
     void onlyAReadyAndSchedulableMachineWithLinuxTakesPods() {
-        assertThat(SchedulingPredicates.isSchedulable(machine("", "", "True"), List.of())).isTrue();
+        assertThat(SchedulingPredicates.isSchedulable(machine("", "", "True"), List.of()))
+                .isTrue();
         assertThat(List.of(
                         machine("", "", "Unknown"),
                         machine("", "unschedulable: true", "True"),
@@ -49,7 +50,8 @@ class SchedulingPredicatesTest {
         Node tainted = machine("", "taints: [{key: dedicated, value: locks, effect: " + effect + "}]", "True");
         Scheduling scheduling = Serialization.unmarshal("tolerations: [" + toleration + "]", Scheduling.class);
 
-        assertThat(SchedulingPredicates.isSchedulable(tainted, scheduling.tolerations())).isEqualTo(takes);
+        assertThat(SchedulingPredicates.isSchedulable(tainted, scheduling.tolerations()))
+                .isEqualTo(takes);
     }
 
     @ParameterizedTest

@@ -104,7 +104,8 @@ class RedisNodeClientTest {
     private static Map<String, byte[]> files(RedisNodeSet set, NodeFiles secrets) {
         Map<String, byte[]> files = new HashMap<>();
         Stream<Secret> all = Stream.concat(
-                Stream.of(secrets.toSecret(set)), secrets.tls().stream().map(tls -> tls.toSecret(NodeSetNames.of(set))));
+                Stream.of(secrets.toSecret(set)),
+                secrets.tls().stream().map(tls -> tls.toSecret(NodeSetNames.of(set))));
         all.forEach(secret ->
                 List.of("redis.conf", "users.acl", "functions.rdb", "ca.crt", "tls.crt", "tls.key").stream()
                         .filter(secret.getData()::containsKey)
@@ -208,7 +209,8 @@ class RedisNodeClientTest {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
             RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
-            assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external()).isTrue();
+            assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external())
+                    .isTrue();
 
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), Credentials.NONE);
             await().atMost(SOON)
@@ -277,7 +279,8 @@ class RedisNodeClientTest {
         RedisNodeSet set = set(Tls.Off, Optional.empty(), QUARANTINE, new Storage("64Mi", null));
         NodeFiles secrets = secrets(set, Tls.Off);
         String functions = Base64.getEncoder().encodeToString(Functions.file(new byte[0]));
-        try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets.withUsersAndFunctions(secrets.users(), functions)))) {
+        try (ConfiguredRedis node =
+                new ConfiguredRedis(server, files(set, secrets.withUsersAndFunctions(secrets.users(), functions)))) {
             await().atMost(SOON).until(() -> functions(node, secrets.operatorPassword()) == 1);
 
             node.restart();

@@ -224,14 +224,17 @@ final class ContestedLock {
     /** Writes the annotations, as {@link HandoverRequester} does. */
     void request(PlannedHandover plannedHandover) {
         requestedHandovers.add(plannedHandover);
-        plannedHandover.patches(NAME, now)
+        plannedHandover
+                .patches(NAME, now)
                 .forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
     }
 
     private void executeHandover(PlannedHandover plannedHandover) {
         String successor = plannedHandover.successor().name();
         acquire(
-                podsThatNeverAcquire.contains(successor) ? plannedHandover.hold().pod().getMetadata().getName() : successor,
+                podsThatNeverAcquire.contains(successor)
+                        ? plannedHandover.hold().pod().getMetadata().getName()
+                        : successor,
                 plannedHandover.hold().slot());
     }
 }

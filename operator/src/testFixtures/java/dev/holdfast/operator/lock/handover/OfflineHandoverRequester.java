@@ -30,7 +30,8 @@ public final class OfflineHandoverRequester {
 
     /** Like {@link HandoverRequester#request}, but passes the annotations to the caller, and records no Event. */
     public void request(DistributedLock lock, Succession cached, BiConsumer<Pod, Map<String, String>> annotate) {
-        handoverRequester.replanWithLiveReads(lock, cached)
+        handoverRequester
+                .replanWithLiveReads(lock, cached)
                 .ifPresent(confirmed -> confirmed.dueHandovers().stream()
                         .filter(it -> !confirmed.pendingRequest(it.hold()).equals(Optional.of(it.resignRequest())))
                         .flatMap(it -> it.patches(confirmed.pods().lock(), confirmed.now()).stream())
