@@ -266,7 +266,7 @@ public record DistributedLockSpec(
         prefer = prefer == null ? null : List.copyOf(prefer);
     }
 
-    /** Creates a spec without {@code shardHandOverTimeout}. */
+    /** Creates a spec without {@link #shardHandOverTimeout()}. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -331,7 +331,7 @@ public record DistributedLockSpec(
                 null);
     }
 
-    /** Creates a spec without {@code maxLeaseDuration} and the fields after it. */
+    /** Creates a spec without {@link #maxLeaseDuration()} and the fields after it. */
     public DistributedLockSpec(
             Mode mode,
             int holders,

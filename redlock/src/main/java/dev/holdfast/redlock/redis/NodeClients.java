@@ -19,7 +19,7 @@ import redis.clients.jedis.Protocol.Command;
  * @param totalConnectionsReceived the number of connections that the node has ever accepted, which is about the id of the newest one
  * @param adminConnection the operator's own connection to the node
  * @param connectedClients the number of open connections
- * @param maxClients the node's {@code maxclients}
+ * @param maxClients the connection limit of the Redis node (its maxclients setting)
  */
 record NodeClients(
         NodeConnection adminConnection, long connectedClients, long maxClients, long totalConnectionsReceived) {
