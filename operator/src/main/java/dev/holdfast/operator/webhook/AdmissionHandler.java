@@ -86,7 +86,8 @@ public final class AdmissionHandler {
     WebhookResponse handle(byte[] body) {
         JsonNode review;
         try {
-            // Enable this check only here, because some of Fabric8's model deserializers leave trailing tokens.
+            // Reject trailing tokens only in this reader, not in the whole mapper, because some of Fabric8's model
+            // deserializers leave trailing tokens.
             review = json.reader()
                     .with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(body);

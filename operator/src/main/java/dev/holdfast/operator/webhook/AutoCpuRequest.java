@@ -34,7 +34,7 @@ final class AutoCpuRequest {
 
     /**
      * The extra request for a pod with several leader elections. With less, elections that start or move at the same
-     * time take longer than their leases; see the report cpu.md.
+     * time take longer than their leases; see benchmarks/reports/cpu.md.
      */
     private static final int MULTI_ELECTION_EXTRA_MILLICORES = 20;
 
@@ -65,8 +65,9 @@ final class AutoCpuRequest {
      * Adds the environment variable that marks a new sidecar's CPU request as automatic, so that a reinvocation may
      * raise it.
      *
-     * <p>The marker is omitted if an annotation sets the request, or if the user has fixed the pod-level request. Once
-     * the sidecar fills that up, it could not be told apart from a request that the API server defaulted.
+     * <p>The variable is omitted if an annotation sets the request, or if the user has set a pod-level request. If the
+     * sidecar used up the rest of that request, a reinvocation would mistake it for one that the API server defaulted,
+     * and would raise it.
      */
     static Container markAsAutomatic(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())
@@ -80,8 +81,8 @@ final class AutoCpuRequest {
 
     /**
      * Returns a patch that raises an existing sidecar's CPU request, if it is still automatic and has become too low.
-     * Apply it before any init container or environment variable is inserted, because it uses indexes. A request up to
-     * the sidecar's limit satisfies every LimitRange that the lower one did.
+     * Apply it before any init container or environment variable is inserted, because it uses indexes. LimitRanges need
+     * no new check, because the request only rises, and never above the sidecar's limit.
      */
     static List<PatchOperation> raiseExistingRequest(Pod pod, Container sidecar, int lockMillicores) {
         Optional<Long> present =

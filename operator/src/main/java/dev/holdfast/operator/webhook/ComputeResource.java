@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * and memory amounts in bytes.
  */
 enum ComputeResource {
-    /** CPU, in millicores. Below the minimum limit, the sidecar takes a minute to start. */
+    /** CPU, in millicores. With a limit below the minimum of 50m, the sidecar takes a minute to start. */
     CPU("cpu", PodContract.CPU_REQUEST_ANNOTATION, PodContract.CPU_LIMIT_ANNOTATION, 1, 50, 100, 16_000),
     /** Memory, in bytes. An idle sidecar uses 60 MiB, and a fully loaded one 130 MiB. */
     MEMORY(

@@ -79,8 +79,9 @@ final class DeclaredPorts {
     }
 
     /**
-     * Whether an HTTP probe targets the sidecar instead of the application. A copied pod keeps the probe of
-     * {@link StopOnLoss} after its sidecar is removed, and users may write probes for the other paths themselves.
+     * Whether an HTTP probe of an application container calls the sidecar, so that its port does not count as the
+     * application's. Such a probe is either left over from {@link StopOnLoss} in a copied pod, or was written by a user
+     * to call the sidecar's startup or liveness path.
      */
     private static boolean targetsSidecar(String path, int port) {
         return path.equals(ProbePaths.HELD)

@@ -44,11 +44,12 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
         List<EnvVar> variables = new ArrayList<>(container.getEnv());
         int own = lastIndexOf(URL_ENV_VAR, variables);
         if (own < 0) {
-            // Insert it first, because a variable can reference only earlier ones.
+            // Insert HOLDFAST_URL first, so that the container's own variables can reference it. A variable can
+            // reference only earlier ones.
             insert(path, 0, new EnvVar(URL_ENV_VAR, ports.url(), null), variables, patch);
         } else if (ports.api() != SidecarPorts.DEFAULT_API_PORT) {
-            // The application uses the default port, so a hard-coded default URL would make it call itself. Correct the
-            // port.
+            // The sidecar is not on its default port, which the application may be using itself. If the container
+            // hard-codes the default URL, correct its port.
             Matcher usual = DEFAULT_URL_PATTERN.matcher(
                     Objects.requireNonNullElse(variables.get(own).getValue(), ""));
             if (usual.matches()) {
@@ -56,8 +57,8 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
             }
         }
         for (EnvVar list : proxyBypass.variablesFor(container)) {
-            // Insert it right after the variable that it extends. Otherwise kubectl apply would move it there, and fail
-            // because a pod's spec is immutable.
+            // Insert the new no_proxy variable right after the existing one of the same name. Otherwise kubectl apply
+            // would try to move it there, and fail because a pod's spec is immutable.
             int extended = list.getValue().contains(list.getName()) ? lastIndexOf(list.getName(), variables) : -1;
             insert(path, extended < 0 ? variables.size() : extended + 1, list, variables, patch);
         }

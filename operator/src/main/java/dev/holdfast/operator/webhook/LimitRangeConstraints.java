@@ -67,8 +67,8 @@ record LimitRangeConstraints(
     }
 
     /**
-     * Whether the ratio of limit to request is allowed. It uses floating point to match the API server, for which 403m
-     * is more than 4.03 times 100m.
+     * Whether the ratio of limit to request is allowed. It uses floating point to reproduce the API server's rounding
+     * errors. For example, the API server finds that 403m is more than 4.03 times 100m.
      */
     boolean allowsRatio(long request, long limit) {
         return maxRatioThousandths.isEmpty()

@@ -23,13 +23,13 @@ enum LockBinding {
     /** A new lock is bound to the namespace's dedicated node set. */
     OWN_NODES,
     /**
-     * A lock is recreated while its pods still use the cluster-wide node set, so it stays there. On other nodes, its new
-     * pods would have to wait.
+     * The lock stays on the cluster-wide node set, because it is being recreated while its pods still use that set. On
+     * the dedicated set, new pods would have to wait until all old pods are gone.
      */
     PODS_ON_CLUSTER,
     /**
-     * An update, such as {@code kubectl replace}, omits the {@code nodeSet} that the webhook had set, so it is
-     * restored.
+     * The lock keeps its dedicated node set. The webhook sets {@code nodeSet} again, because an update such as {@code
+     * kubectl replace} has omitted it.
      */
     KEPT;
 

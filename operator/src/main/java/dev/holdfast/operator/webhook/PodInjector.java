@@ -41,8 +41,8 @@ final class PodInjector {
     private static final String MIRROR_ANNOTATION = "kubernetes.io/config.mirror";
 
     /**
-     * How often to look again for a node set that is about to be created. At intervals of {@link #NODE_SET_LOOKUP_INTERVAL}, this
-     * takes half of the decision timeout.
+     * How many times to look again for a node set that is about to be created. At intervals of {@link
+     * #NODE_SET_LOOKUP_INTERVAL}, this takes half of the decision timeout.
      */
     private static final int NODE_SET_LOOKUP_RETRIES = 8;
 

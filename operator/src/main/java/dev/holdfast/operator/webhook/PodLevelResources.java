@@ -49,8 +49,8 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
     }
 
     /**
-     * Whether the pod-level request appears to be defaulted by the API server. A user-written request that equals the
-     * containers' sum is indistinguishable, and needs the same increase.
+     * Whether the pod-level request appears to be defaulted by the API server, because it equals the containers' sum. A
+     * user-written request of that amount cannot be told apart, and must be raised too to make room for the sidecar.
      */
     private boolean isRequestDefaulted() {
         ResourceRequirements whole = pod.getResources();

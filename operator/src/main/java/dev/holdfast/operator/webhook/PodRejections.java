@@ -38,8 +38,8 @@ final class PodRejections {
     private static final int MAX_QUOTED_CHARS = 80;
 
     /**
-     * The owner kinds whose controllers back off after each rejected pod, and retry at once after {@code kubectl
-     * rollout restart}.
+     * The owner kinds for which a rejection message suggests {@code kubectl rollout restart}. Their controllers back
+     * off after each rejected pod, but retry at once after that command.
      */
     private static final List<String> RESTARTABLE_OWNER_KINDS = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
@@ -195,8 +195,8 @@ final class PodRejections {
                 .map(SidecarVolumes::locksIn)
                 .orElse(Set.of());
         if (others.isEmpty() && pod.getInitContainers().stream().anyMatch(PodRejections::hasSidecarName)) {
-            // A format 0 sidecar reads its Redis nodes from a ConfigMap that is no longer updated. With outdated nodes,
-            // it could become a second holder.
+            // The sidecar of an early version reads its Redis nodes from a ConfigMap that is no longer updated. With
+            // outdated nodes, it could become a second holder.
             throw new PodRejectedException(
                     Reason.NAME_CLASH,
                     "the pod is a copy of one with the sidecar of an older version; remove the init container \"holdfast\""
@@ -246,8 +246,8 @@ final class PodRejections {
     }
 
     /**
-     * Creates the rejection for a lock that does not exist. It does not list the existing locks, because any pod in the
-     * cluster can call the webhook.
+     * Creates the rejection for a lock that does not exist. The message does not list the existing locks, because any
+     * pod in the cluster could call the webhook to learn their names.
      */
     static PodRejectedException unknownLock(Pod pod, String namespace, String name) {
         return new PodRejectedException(
@@ -331,8 +331,9 @@ final class PodRejections {
      * Rejects a pod of a multi-cluster lock whose Secret may come from a backup. The operator keeps a cloned cluster
      * out of a shared lock by withholding this Secret, but a backup contains it.
      *
-     * <p>A restored Secret is recognized by not being owned by the restored lock. If the restore tool has rewritten the
-     * owner, it is recognized by the node set, which has no status at first and then reports {@code ClusterNameTaken}.
+     * <p>A restored Secret is normally recognized because the restored lock does not own it. Some restore tools rewrite
+     * the owner. The Secret therefore also counts as restored while the node set has no status yet or reports {@code
+     * ClusterNameTaken}, as a restored node set does.
      */
     static void checkSharedLockSecretNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
             throws PodRejectedException {

@@ -34,8 +34,8 @@ final class ProxyBypass {
     private static final int MAX_SOURCES_PER_POD = 16;
 
     /**
-     * Classifies the value of a proxy variable or an exclusion list. A proxy variable is {@code EMPTY} or
-     * {@code OTHER}.
+     * Classifies the value of a proxy variable such as {@code HTTP_PROXY}, or of a {@code NO_PROXY} list. Only a list
+     * is expected to be {@code EXCLUDES_LOOPBACK}.
      */
     private enum ValueKind {
         EMPTY,
@@ -79,8 +79,8 @@ final class ProxyBypass {
             // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
             // one would override.
             if (knowsAll && !isSet(list, known) && hasProxyFor(list, known)) {
-                // Programs read only one of NO_PROXY and no_proxy, so the new list copies the existing one, which
-                // includes 127.0.0.1 by now.
+                // Programs read only one of NO_PROXY and no_proxy. If the other one is set, the new variable copies it,
+                // so that its entries are not lost. That one already includes 127.0.0.1.
                 String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
                         .filter(other -> isSet(other, known))
                         .map(ProxyBypass::variableReference)

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * event loop.
  */
 final class ReviewScheduler {
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.Reviews");
 
     /** The estimated memory above which a review counts as large. A typical pod's review needs a tenth of this. */
@@ -101,8 +101,8 @@ final class ReviewScheduler {
         }
 
         /**
-         * Runs a review on its own thread, because it may block. It keeps its share of the budget until it finishes,
-         * even if the client disconnects.
+         * Runs a review on its own thread, because it may block. It counts against the queue's concurrency and memory
+         * limits until it finishes, even if the client disconnects.
          */
         private void start(PendingReview review) {
             availablePermits--;

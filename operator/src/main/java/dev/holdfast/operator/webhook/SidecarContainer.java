@@ -27,8 +27,8 @@ final class SidecarContainer {
     private SidecarContainer() {}
 
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
-        // Pass only Always or WhenHeld, because older sidecar images know no other value. Immediately affects only the
-        // probes.
+        // Pass the start mode Immediately as Always, because older sidecar images know only Always and WhenHeld. The
+        // two modes differ only in the container's probes.
         Start sidecarStartMode = start == Start.WhenHeld ? start : Start.Always;
         ContainerBuilder sidecar = new ContainerBuilder(TEMPLATE)
                 .withImage(settings.sidecarImage())
@@ -84,9 +84,9 @@ final class SidecarContainer {
     }
 
     /**
-     * Selects the JVM options for a pod without Mutex locks. They are selected through the working directory, because
-     * older images ignore it, and because the JVM would announce an environment variable with a log line that is not
-     * JSON.
+     * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. The container's
+     * working directory selects the options, because older images simply ignore it. An environment variable would make
+     * the JVM print a log line that is not JSON.
      */
     static Container withElectionJvmProfile(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)

@@ -26,8 +26,8 @@ record SidecarPorts(int api, int health) {
     static final int DEFAULT_API_PORT = SidecarVariables.USUAL_PORT;
 
     /**
-     * The first port to try if the default is taken. It is far from the default because Spark also uses 4041, 4042 and
-     * so on, and below Linux's ephemeral port range.
+     * The first port to try if the default is taken. It is far from the default of 4040, because Spark uses that port
+     * and then 4041, 4042 and so on. It is also below Linux's ephemeral port range.
      */
     private static final int FIRST_FALLBACK_PORT = 14_040;
 

@@ -164,8 +164,8 @@ final class SidecarResources {
         return ofChart.or(() -> limitRequiredByLimitRange(request)).map(wanted -> {
             long limit = Math.min(wanted, resource.limitIn(pod.getResources()).orElse(wanted));
             if (annotatedRequest.isPresent()) {
-                // Stay at or above the minimum limit, so that a ratio violation is reported against the request
-                // annotation.
+                // Lower the limit to fit the LimitRange's ratio, but never below the sidecar's minimum. If the ratio is
+                // still exceeded, the rejection then tells the user to raise the request annotation.
                 long maxLimit = Math.max(resource.minLimit, limitRangeConstraints.maxLimitFor(request));
                 limit = Math.max(request, Math.min(limit, maxLimit));
             }
@@ -174,8 +174,9 @@ final class SidecarResources {
     }
 
     /**
-     * Returns a limit if a LimitRange requires one. With a maximum ratio, it may be below the LimitRange's default,
-     * because a generous limit would force every sidecar to request far more than it uses.
+     * Returns a limit for the sidecar if a LimitRange requires one. If the LimitRange has a maximum ratio of limit to
+     * request, the result may be below its default limit. A generous limit would force every sidecar to request far
+     * more than it uses.
      */
     private Optional<Long> limitRequiredByLimitRange(long request) {
         if (limitRangeConstraints.defaultLimit().isEmpty()
@@ -220,7 +221,8 @@ final class SidecarResources {
             long usual = Math.min(
                     resource.requestIn(chartResources).orElse(0L),
                     resource.limitIn(chosen).orElse(ComputeResource.UNLIMITED));
-            // A LimitRange may require more, in which case the API server rejects the pod.
+            // A LimitRange may have raised the chosen request above the pod-level headroom. The API server then rejects
+            // the pod, so warn about that too.
             long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
             if (room < wanted
                     && SidecarAnnotation.of(pod, resource.requestAnnotation).isEmpty()) {

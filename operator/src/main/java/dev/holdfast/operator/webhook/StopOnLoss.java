@@ -62,9 +62,9 @@ final class StopOnLoss {
     }
 
     /**
-     * Builds the liveness probe. It sets every field that the API server would default, so that it is recognized on
-     * reinvocation. It sets no probe-level grace period, because the kubelet uses the pod's when it stops the last
-     * container of a pod that never restarts.
+     * Builds the liveness probe. It sets every field that the API server would default, so that the webhook recognizes
+     * its own probe when it is reinvoked. It sets no probe-level grace period, because the kubelet would ignore that
+     * and use the pod's when it stops the last container of a pod that never restarts.
      */
     private static Probe probe(SidecarPorts ports) {
         return new ProbeBuilder()
@@ -159,8 +159,9 @@ final class StopOnLoss {
     }
 
     /**
-     * Returns an error if the lock's lease or {@code maxHold} is shorter than twice the pod's stop time. Just before a
-     * renewal, only a little more than half of a lease is still valid.
+     * Returns an error if the lock's lease or {@code maxHold} is shorter than twice the time that stopping the pod can
+     * take. The factor of two is needed because, just before a renewal, only a little more than half of a lease is
+     * still valid.
      */
     private Optional<String> findIncompatibilityIn(RequestedLock lock) {
         Duration needed = Duration.ofSeconds(2 * maxStopSeconds());
@@ -211,7 +212,8 @@ final class StopOnLoss {
     }
 
     /**
-     * Returns the sidecar with a variable for the pod's stop time, which is the validity that it needs to pass a probe.
+     * Returns the sidecar with an environment variable that says how long stopping the pod's containers can take. The
+     * sidecar passes their liveness probes only while its locks remain valid for at least that long.
      */
     Container withStopTimeVariable(Container sidecar) {
         return new ContainerBuilder(sidecar)
@@ -220,8 +222,8 @@ final class StopOnLoss {
     }
 
     /**
-     * Returns a patch that adds the missing probes. It also updates an existing sidecar's stop time, because the pod
-     * may have changed since injection.
+     * Returns a patch that adds the missing probes. It also updates an existing sidecar's variable for how long
+     * stopping the pod can take, because the pod may have changed since injection.
      */
     List<PatchOperation> buildPatch() {
         List<PatchOperation> patch = new ArrayList<>();

@@ -23,10 +23,11 @@ import java.util.stream.IntStream;
  * Builds the init container that keeps a {@code WhenHeld} pod from starting even if the kubelet skips the sidecar's
  * startup probe. It runs after the sidecar, and exits once the pod holds its locks.
  *
- * <p>After it has exited, the kubelet no longer waits for the probe, so a holder whose containers cannot be created
- * could never safely hand over. Each container therefore also mounts an empty directory whose subpath is the value of
- * the {@code holdfast.dev/may-start} annotation. While the sidecar keeps that annotation empty, the kubelet cannot
- * create a container. See decision 62 in docs/decisions.md.
+ * <p>Once this container has exited, the kubelet starts the application without waiting for the probe. A holder whose
+ * containers cannot be created yet could then never hand over safely, because they might start later without the lock.
+ * Each container therefore also mounts an empty directory whose subpath is the value of the {@code
+ * holdfast.dev/may-start} annotation. While the sidecar keeps that annotation empty, the kubelet cannot create a
+ * container. See decision 62 in docs/decisions.md.
  */
 final class WaitContainer {
     private static final String START_GATE_VOLUME = "holdfast-start";
@@ -84,8 +85,8 @@ final class WaitContainer {
     }
 
     /**
-     * Builds the volume that gates container creation. It is empty, because the application can choose which subpath is
-     * mounted.
+     * Builds the volume that gates container creation. It has no content, because the application can edit the
+     * annotation that selects the mounted subpath.
      */
     static Volume startGateVolume() {
         return new VolumeBuilder()
@@ -129,8 +130,8 @@ final class WaitContainer {
     }
 
     /**
-     * Builds the mount that gates container creation. It is under {@code /dev}, which is neither part of the image nor
-     * read-only.
+     * Builds the mount that keeps the kubelet from creating the container while the {@code holdfast.dev/may-start}
+     * annotation is empty. It is under {@code /dev}, which is neither part of the image nor read-only.
      */
     private static VolumeMount startGateMount() {
         return new VolumeMountBuilder()
