@@ -31,20 +31,23 @@ final class ClaimTracker {
     private static final Duration MIN_READ_INTERVAL = Duration.ofMillis(500);
 
     /**
-     * The minimum time between the read that contradicts a claim and the read that confirms it. A sidecar that is short
-     * of CPU waits two seconds between its reports.
+     * The minimum time between the first read of Redis that shows a pod's reported lease as ended and the read that
+     * confirms this. It lets the pod update its report first, which takes up to two seconds if its sidecar is short of
+     * CPU.
      */
     private static final Duration MIN_STALE_CLAIM_GRACE_PERIOD = Duration.ofMillis(2500);
 
     /**
-     * The minimum time that a pod gets to report a lease that Redis shows. The first report of a new sidecar needs a
-     * TLS connection and a RoleBinding. The pod gets no traffic in the meantime.
+     * The minimum time that a pod gets to report a lease that Redis already shows, before it counts as not reporting. A
+     * new sidecar needs this time to set up TLS to the API server and to wait for its RoleBinding. The pod gets no
+     * traffic in the meantime.
      */
     private static final Duration MIN_UNREPORTED_LEASE_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /**
-     * The minimum time for which an observed renewal keeps traffic routed to a pod. A read takes five seconds if one
-     * Redis node is unresponsive, and the route must not expire between two reads.
+     * The minimum time for which a holder that does not report its lease keeps its traffic after Redis last showed a
+     * renewal. The route must not expire between two reads of Redis, and a read takes five seconds if one Redis node is
+     * unresponsive.
      */
     private static final Duration MIN_RENEWAL_LIFETIME = Duration.ofSeconds(6);
 
@@ -56,12 +59,12 @@ final class ClaimTracker {
     private Optional<Long> lastReadStartNanos = Optional.empty();
 
     /**
-     * The claims that a read has contradicted, each with the time from which another read can confirm that it has
-     * ended.
+     * The leases that pods report but that one read of Redis has shown as ended. Each value is the earliest time at
+     * which a second read may confirm that.
      */
     private final Map<ReportedClaim, Long> suspectedStaleClaims = new HashMap<>();
 
-    /** The claims whose end a second read has confirmed. */
+    /** The leases that pods still report, although two reads of Redis have shown that they have ended. */
     private final Set<ReportedClaim> confirmedStaleClaims = new HashSet<>();
 
     /** The leases that Redis shows but that their pods do not report, by pod name. */
@@ -98,8 +101,8 @@ final class ClaimTracker {
     private record UnreportedLease(long confirmAtNanos, long sequenceNumberSum) {}
 
     /**
-     * A snapshot of the pods' reports. It references no pod objects, so that it does not keep versions in memory that
-     * the cache has replaced.
+     * A snapshot of the leases that the pods report. It references no pod objects, because that would keep old versions
+     * of them in memory after the informer cache has replaced them.
      *
      * @param slotCount the number of slots to read
      * @param reportsByPod the reports by pod name, for the pods that are expected to report any lease that they hold
@@ -110,9 +113,10 @@ final class ClaimTracker {
     /**
      * Creates the state for one lock, continuing from what the operator's previous leader recorded.
      *
-     * @param unreportedHolders the pods that the status lists as not reporting, so that the status does not change
-     * @param routed those of them that get traffic. They keep it for one lease duration, in which this replica can
-     *     observe a renewal
+     * @param unreportedHolders the pods that the status lists as not reporting, so that they stay listed after a change
+     *     of the operator's leader
+     * @param routed those of these pods that get traffic. They keep it for one lease duration, which gives this replica
+     *     time to see them renew their leases on Redis
      */
     ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routed, long now) {
         this.nodeSet = nodeSet;
@@ -161,8 +165,9 @@ final class ClaimTracker {
     }
 
     /**
-     * Discards the renewals that are older than a lease duration. Returns whether the result of {@link #compare} has
-     * changed.
+     * Forgets the observed renewals of unreported leases once they are older than a lease duration (at least {@link
+     * #MIN_RENEWAL_LIFETIME}), so that those pods lose their traffic. Returns whether the result of {@link #compare}
+     * has changed.
      */
     synchronized boolean expireRenewals(long now) {
         return lastRenewalNanos
@@ -237,7 +242,8 @@ final class ClaimTracker {
         suspectedUnreportedLeases.keySet().retainAll(unreported.keySet());
         lastRenewalNanos.keySet().retainAll(unreported.keySet());
         hasChanged |= unreportedHolders.retainAll(unreported.keySet());
-        // A holder renews three times per lease duration, so half of that duration includes a renewal.
+        // Wait at least half a lease duration. A live holder renews three times per lease duration, so the confirming
+        // read will see a renewal.
         long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, before.leaseDuration.dividedBy(2));
         for (var pod : unreported.entrySet()) {
             UnreportedLease last =

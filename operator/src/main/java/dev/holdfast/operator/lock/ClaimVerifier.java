@@ -32,19 +32,19 @@ import org.slf4j.LoggerFactory;
  * there. Thread-safe.
  *
  * <p>Each node set is read on its own thread, and one read covers all of its locks that are due. A reconciliation never
- * waits for a read. {@link ClaimTracker} has the rules. A withdrawn claim is recorded in the pod's condition and in the
- * lock's history, where later leaders of the operator find it.
+ * waits for a read. {@link ClaimTracker} has the rules. If Redis shows that a claimed lease has ended, that is recorded
+ * in the pod's condition and in the lock's history, so that later leaders of the operator know it too.
  */
 final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.ClaimCheck");
 
     private static final Duration SCHEDULER_INTERVAL = Duration.ofMillis(250);
 
     /**
-     * The number of slots at which a batch of locks is read. This limits memory use, because a tenant can make each
-     * entry a kilobyte long.
+     * The batch size for reading locks from Redis: a batch is sent once its locks have this many slots in total. This
+     * limits memory use, because the pods of any namespace can make each of their Redis entries a kilobyte long.
      */
     private static final int SLOTS_PER_READ_BATCH = 5000;
 
@@ -84,8 +84,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Returns the pods without the claims that Redis has contradicted, and registers the remaining claims for
-     * verification in the background. Does not block.
+     * Returns the snapshot of the pods without the reported leases that Redis has shown to have ended. Registers the
+     * remaining leases to be checked against Redis in the background. Does not block.
      *
      * @param slots how many holders or shards the lock has
      */
@@ -111,9 +111,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Applies the results of earlier checks, as the operator's leader recorded them in the lock's status and the pods'
-     * labels. A token that the history shows as contradicted never becomes valid again. A pod that the status lists as
-     * not reporting, but that has the holder label, got its traffic because Redis showed it as the holder.
+     * Applies the results of earlier checks against Redis, which the operator's leader has recorded in the lock's
+     * status and the pods' labels. A lease is dropped if the history says that Redis showed its end. A pod counts as a
+     * holder if the status lists it as not reporting and it has the holder label, because it got that label when Redis
+     * showed it as the holder.
      */
     static LockHolders applyRecordedResults(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
@@ -204,8 +205,9 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Whether a read of this node set can have a quorum. An external Redis server votes only if the other servers also
-     * record it as a member. The node set's reconciler has checked that, so its status is used here.
+     * Whether a read of this node set can have a quorum. An external Redis server counts towards the quorum only if the
+     * other servers also record it as a member of the set. The node set's reconciler checks that, so this method relies
+     * on the node set's status.
      */
     private static boolean mayHaveQuorum(RedisNodeSet set) {
         return set.getSpec().external() == null

@@ -122,8 +122,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     }
 
     /**
-     * Reports the pods whose reports Redis contradicts. This is the only reason for which a lock with shards can be
-     * degraded.
+     * Returns the condition {@code PodNotReporting} if any pod reports a lease that has ended on Redis, or holds one
+     * there without reporting it. This is the only reason for which a lock with shards can be degraded.
      */
     static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
         return Optional.of(pods.podsWithStaleReports())
@@ -167,8 +167,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * @param lock the lock with its previous status
      */
     void recordEventIfNewPods(EventRecorder events, DistributedLock lock) {
-        // Compare only the pods that the message names. If the CRD prunes degradedPods, the others would always seem
-        // new.
+        // Compare only the first few pods, which the condition's message names. An older CRD prunes degradedPods, so
+        // the remaining pods would seem new in every reconciliation.
         if (reason.equals(REASON_POD_NOT_REPORTING)
                 && !pods.stream()
                         .limit(ShardStatus.MAX_LISTED_PODS)
@@ -211,8 +211,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     }
 
     /**
-     * The container statuses of a pod with {@code WhenHeld}. Empty for any other pod, which hands the lock over by
-     * itself if its application fails.
+     * The container statuses of a pod with {@code holdfast.dev/start: WhenHeld}. Empty for any other pod, because its
+     * sidecar hands the lock over by itself if the application fails.
      */
     private static Stream<ContainerStatus> whenHeldContainerStatuses(Pod pod) {
         boolean startsWhenHeld =

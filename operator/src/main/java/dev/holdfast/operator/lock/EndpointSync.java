@@ -25,17 +25,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Points the Services and holder labels of all locks at their holders, using the caches of a controller that is not
- * reconciling. It makes no calls to Redis and writes no status. Not thread-safe.
+ * Points the Services and holder labels of all locks at their holders, while the operator's reconcile loops are not
+ * running. It uses the caches of the idle lock controller. It makes no calls to Redis and writes no status. Not
+ * thread-safe.
  */
 public final class EndpointSync {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.HolderSweep");
 
     /**
-     * The maximum number of locks per call. It equals the number of concurrent reconciliations, so that it needs no
-     * more memory than they do.
+     * The maximum number of locks that one call of {@link #syncEndpoints} syncs in parallel. It equals the number of
+     * concurrent reconciliations, so that a sync needs no more memory than they do.
      */
     private static final int BATCH_SIZE = 32;
 

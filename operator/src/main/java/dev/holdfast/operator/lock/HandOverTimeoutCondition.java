@@ -16,9 +16,10 @@ final class HandOverTimeoutCondition {
     private HandOverTimeoutCondition() {}
 
     /**
-     * Adds the condition. Only pods that hold the lock or campaign are checked, because no others report the flag.
+     * Adds the condition. Only pods that hold the lock or campaign are checked, because only their sidecars report
+     * whether they apply the timeout.
      *
-     * @param field the name of the setting in the lock's mode
+     * @param field the name of the spec field, for the message: {@code handOverTimeout} or {@code shardHandOverTimeout}
      */
     static void addTo(Conditions conditions, LockHolders pods, String field) {
         List<String> ignoring = pods.livePods().stream()

@@ -78,8 +78,8 @@ final class LockEventSources {
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
-                        // Record terminating pods here, because they are deleted before a reconciliation could see
-                        // them.
+                        // Record the leases of terminating pods in this filter, which sees every update. The pods may
+                        // be deleted before a reconciliation could see them.
                         .withOnUpdateFilter((updated, before) -> {
                             terminatedPodLeases.onUpdate(before, updated);
                             return true;

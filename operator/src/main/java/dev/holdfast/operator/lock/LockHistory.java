@@ -49,8 +49,9 @@ final class LockHistory {
     }
 
     /**
-     * The holders whose lease no earlier status has shown. Leases are compared by token, because a sidecar that resumes
-     * a lease reports a new time but the same token. See {@link #next} for the parameters.
+     * Returns the holders that have newly acquired the lock, which means that no earlier status has shown their lease.
+     * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. See
+     * {@link #next} for the parameters.
      */
     static List<Holder> acquisitions(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
@@ -109,9 +110,9 @@ final class LockHistory {
     }
 
     /**
-     * Trims the history by removing the terms that ended earliest. They are ordered by end time, because a term that
-     * began long ago may have only just ended. A term that Redis contradicted is kept while its pod still claims it,
-     * because it is the record that refutes the claim; its slot has no running term then.
+     * Trims the history to its size limit by removing the terms that ended earliest. The end time decides, because a
+     * term that began long ago may have only just ended. A term is kept if Redis has shown its end while its pod still
+     * reports the lease, because only this entry records that the report is stale.
      */
     private void trim() {
         List<Turn> ended = terms.stream()

@@ -68,9 +68,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param nanoClock monotonic, in nanoseconds
      * @param watchTracker tracks which caches are current
      * @param nodeSets the settings of the node sets
-     * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
-     * @param extendQuarantine called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
-     *     the old and new Secret, to make the set's quarantine long enough for both; may block
+     * @param clusterNodes returns the Redis nodes that a namespace uses in the cluster-wide node set; may block
+     * @param extendQuarantine makes the quarantine of restarted Redis nodes long enough for the leases of both the old
+     *     and the new Secret of a lock. It is called before the Secret changes, with the uid of the namespace's logical
+     *     set in the cluster-wide node set; may block
      * @param dedicatedNodeSetCreator creates the node set of a namespace that requests its own Redis nodes
      * @param lockAdmin sets pause markers on the Redis nodes, and reads the holders from them
      * @param sharedSets provides the state of a lock in other clusters
@@ -171,8 +172,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     /**
      * Runs only the part of a reconciliation that points the Service and the labels at the holders. A lock without a
-     * holder keeps its last endpoint, because only the status records how long it has had none. This method does not
-     * read Redis, so it preserves the routes that the leader derived from Redis.
+     * holder keeps its last endpoint, because this method writes no status and so cannot time the grace period of a
+     * hand-over. It does not read Redis either, so a pod that got its traffic because Redis showed it as the holder
+     * keeps that traffic.
      */
     void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
         LockHolders holders = ClaimVerifier.applyRecordedResults(

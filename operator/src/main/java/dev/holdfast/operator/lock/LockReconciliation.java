@@ -92,8 +92,8 @@ final class LockReconciliation {
     private final Optional<String> configuration;
 
     /**
-     * Like {@link #configuration}, but empty if the Secret has no owner, as after a restore from a backup. The rules
-     * for a lock's first configuration therefore apply to a restored lock too.
+     * The lock file in the Secret, but empty if the Secret has no owner reference, as after a restore from a backup. A
+     * restored lock is thus treated as new, and must pass the multi-cluster checks of {@link SharingRules} again.
      */
     private final Optional<String> ownedConfiguration;
 
@@ -189,8 +189,9 @@ final class LockReconciliation {
 
     /**
      * Runs only the steps that route traffic to the holders, hand the lock over, and update the holders in the status.
-     * This is for when some caches are stale: it needs only those that {@code WatchTracker.canRoute} checks, and uses the
-     * last known Redis nodes. Returns the delay until the next reconciliation.
+     * It replaces {@link #run} while some informer caches are stale. It needs only the caches that {@code
+     * WatchTracker.canRoute} checks, and uses the last known Redis nodes. Returns the delay until the next
+     * reconciliation.
      */
     Duration runWithStaleCaches(ResourceCache<RedisNodeSet> knownSets) {
         NodeSetResolution unknown = new Waiting("Unknown", "a cache is stale");
@@ -317,8 +318,8 @@ final class LockReconciliation {
     }
 
     /**
-     * Returns a writer of unreachable marks for the chosen Redis nodes, if they have a quorum. The nodes are never
-     * taken from the lock's Secret, because users can edit it.
+     * Returns a function that marks pods as unreachable on the lock's Redis nodes, so that those pods yield the lock.
+     * Empty if the nodes have no quorum. The nodes are never taken from the lock's Secret, because users can edit it.
      */
     private Optional<TrafficRouter.UnreachableMarker> unreachableMarker(NodeSetResolution nodes) {
         LockAdmin lockAdmin = dependencies.lockAdmin;
@@ -335,7 +336,8 @@ final class LockReconciliation {
         pause.ifPresent(
                 it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
         dependencies.handover.requeueDelay(succession).ifPresent(requeueDelays::add);
-        // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
+        // A user's request for a hand-over to another cluster is acted on only after the status has recorded it, so
+        // reconcile again soon.
         if (across.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
@@ -393,8 +395,9 @@ final class LockReconciliation {
     }
 
     /**
-     * Returns the state to report when the API server has rejected some of the lock's objects. The reason of a
-     * migration is preserved, because another replica reads it from the status to continue the migration.
+     * Returns the not-ready reason and message for the status when the API server has rejected some of the lock's
+     * objects. If the lock is changing its node set or mode, that reason is kept, because another operator replica
+     * needs it in the status to continue the migration.
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
         String refusals =

@@ -38,7 +38,8 @@ final class LockResourceApplier {
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
-            // Do not treat an ownerless Service of another name as the lock's, because it may be a user's copy.
+            // Never delete a Service without an owner as obsolete, even if it has the holder Service's label. It may be
+            // a user's copy.
             new ManagedResources<>(
                     Service.class,
                     (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
@@ -108,8 +109,9 @@ final class LockResourceApplier {
     }
 
     /**
-     * Refuses to adopt the ownerless Secret of a lock that clusters share. The missing owner is what makes the webhook
-     * keep the pods of a cloned cluster away from the shared lock.
+     * Throws if the ownerless Secret belongs to a lock that several clusters share, so that the operator does not adopt
+     * it. Such a Secret may come from a backup in a cloned cluster. The webhook keeps the clone's pods away from the
+     * shared lock only as long as the Secret has no owner.
      */
     private static void checkNotShared(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
         if (nodes.sharing().isPresent() || lock.namesSharedNodeSet(orphan)) {
@@ -123,7 +125,7 @@ final class LockResourceApplier {
         return lock.getSpec().nodeSet() == null;
     }
 
-    /** Corrects the conditions of the pods that wrongly claim the lock. */
+    /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
                 .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));

@@ -43,7 +43,10 @@ final class LockResources {
     /** The ClusterRole of sidecars. A RoleBinding grants it to the service accounts of a lock's pods. */
     static final String SIDECAR_CLUSTER_ROLE = "holdfast-sidecar";
 
-    /** The label that identifies the holders' Service. Its name cannot do that, because users choose it. */
+    /**
+     * The label that identifies the holders' Service. The Service's name cannot identify it, because users choose that
+     * name.
+     */
     private static final String COMPONENT_LABEL = "app.kubernetes.io/component";
 
     /** The Secret's annotation that stores {@link LockLayout#maxHeldLeaseDuration}. */
@@ -83,7 +86,8 @@ final class LockResources {
                                 : Map.of(
                                         MAX_HELD_LEASE_ANNOTATION,
                                         DurationText.format(lockLayout.maxHeldLeaseDuration())))
-                // Write the annotation even if it is empty, because an update never removes an annotation.
+                // Write the annotation even if it is empty. An update never removes an annotation, so an old value
+                // would otherwise remain.
                 .addToAnnotations(
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
@@ -283,8 +287,9 @@ final class LockResources {
     }
 
     /**
-     * Whether this is the lock's RoleBinding for sidecars. The name from format 0 matches too, so that such a binding
-     * is deleted and service accounts do not keep a permission that they no longer need.
+     * Whether this is the lock's RoleBinding for sidecars. The name that early versions used, {@code
+     * holdfast-lock-<name>}, matches too. Such a binding is then deleted, so that service accounts do not keep a
+     * permission that they no longer need.
      */
     static boolean isSidecarBinding(DistributedLock lock, RoleBinding binding) {
         String name = lock.getMetadata().getName();

@@ -35,8 +35,8 @@ final class LockStatusWriter {
     static final Duration NO_QUORUM_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /**
-     * The time within which the cache usually reflects a status write. It serves as a requeue delay, because a status
-     * change triggers no reconciliation.
+     * The time within which the cache usually reflects a status write. A step that must see the new status requeues the
+     * lock with this delay, because a status change triggers no reconciliation.
      */
     static final Duration CACHE_SYNC_DELAY = Duration.ofMillis(200);
 
@@ -224,8 +224,8 @@ final class LockStatusWriter {
     }
 
     /**
-     * The holders in a status. Falls back on {@code holder}, because format 1 wrote either {@code holders} or
-     * {@code holder}.
+     * The holders in a status. Falls back on {@code holder}, because older operator versions wrote only one of the two
+     * fields.
      */
     static List<Holder> holders(DistributedLockStatus status) {
         if (status.holders() != null) {

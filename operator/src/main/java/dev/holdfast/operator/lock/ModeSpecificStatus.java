@@ -19,7 +19,7 @@ sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
     /** The holders in this cluster, by slot. */
     List<Holder> holders();
 
-    /** Formats {@code status.formatHeldBy} from a non-empty list of holders, which may be in any cluster. */
+    /** Formats {@code status.heldBy} from a non-empty list of holders, which may be in any cluster. */
     String formatHeldBy(List<Holder> allHolders);
 
     /** Sets the condition {@code Held} and the related conditions, such as {@code Degraded}. */
@@ -54,7 +54,8 @@ sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
     default void beforeWrite(EventRecorder events, HolderChanges holderChanges) {}
 
     /**
-     * Called after a successful write. Records the Events that are correct only if the previous status was up to date.
+     * Called after a successful write. Records the Events that would be wrong if the previous status had come from a
+     * stale cache, which the successful write rules out.
      */
     default void afterWrite(EventRecorder events, HolderChanges holderChanges) {}
 }

@@ -26,8 +26,8 @@ import java.util.regex.Pattern;
 record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
 
     /**
-     * Validates a uid from a lock's configuration. Users can edit that configuration, and the locks of all namespaces
-     * are read over one connection.
+     * Validates a uid from a lock's configuration. Users can edit that configuration, and a malformed uid must not
+     * disturb the Redis connection over which the locks of all namespaces are read.
      */
     private static final Pattern VALID_UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
@@ -81,8 +81,9 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
     }
 
     /**
-     * Whether the webhook assigned this node set, and not an earlier one of the same name, to the lock's pods. This
-     * identifies the set after the pods' configuration was deleted together with an earlier lock.
+     * Whether the lock's running pods use this node set: the webhook assigned it to at least one of them, and none may
+     * be using another set or an earlier set of the same name. This identifies the set when the pods' configuration was
+     * deleted together with an earlier lock.
      */
     private static boolean isAssignedToAllPods(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();

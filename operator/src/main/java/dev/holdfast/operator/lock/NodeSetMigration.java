@@ -25,7 +25,10 @@ import java.util.Optional;
  */
 final class NodeSetMigration {
 
-    /** The waits for old leases to expire, by the uid of each lock that must migrate. */
+    /**
+     * Times how long each migrating lock has been without pods, to tell when its old leases have expired. Keyed by lock
+     * uid.
+     */
     private final LeaseExpiryWait leaseExpiryWaits;
 
     NodeSetMigration(LeaseExpiryWait leaseExpiryWaits) {
@@ -49,7 +52,8 @@ final class NodeSetMigration {
             LockHolders lockHolders) {
         String uid = lock.getMetadata().getUid();
         String set = Objects.requireNonNullElse(lock.getSpec().nodeSet(), PodContract.CLUSTER_NODE_SET);
-        // A configuration that a user has damaged names no nodes. The operator writes it again when no pod uses it.
+        // If a user has damaged the configuration, it names no Redis nodes and so counts as a migration. The operator
+        // then rewrites it once no pod uses it.
         boolean mustMove = configuration
                 .map(text -> requested instanceof Ready ready
                         && !LockFile.uidIn(Json.parseObject(text))
@@ -88,7 +92,8 @@ final class NodeSetMigration {
         if (!(requested instanceof Ready)) {
             leaseExpiryWaits.remove(uid);
         }
-        // Otherwise keep the completed wait until the configuration names the new nodes, because writing it may fail.
+        // If the new nodes are ready, the elapsed timer is kept until the configuration names them. Writing the
+        // configuration may fail, and the retry must not wait again.
         return requested;
     }
 
@@ -105,8 +110,8 @@ final class NodeSetMigration {
     }
 
     /**
-     * Builds the waiting state of a migration. If the new Redis nodes are not ready yet, it uses their message, but
-     * keeps the migration's reason.
+     * Returns the result that makes a lock wait during a migration. Its reason is always that of a migration. If the
+     * new Redis nodes are not ready either, their message replaces the given one.
      */
     private static Waiting waitingForMigration(NodeSetResolution requested, String message) {
         return new Waiting(Waiting.NODE_SET_REPLACED, requested instanceof Waiting nodes ? nodes.message() : message);

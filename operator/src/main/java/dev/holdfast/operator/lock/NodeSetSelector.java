@@ -114,9 +114,10 @@ final class NodeSetSelector {
     }
 
     /**
-     * Checks whether the lock should name a shared node set and does not. Before the lock's first configuration, the
-     * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
-     * than any such set, so the first report of {@link ClusterLockReporter} will include it.
+     * Returns a reason to wait if the lock's {@code spec.nodeSet} should name a node set that clusters share, but does
+     * not. For a new lock without an explicit node set, the node sets are listed from the API server, because the cache
+     * may lack a new shared set. A shared set that is created after this list is covered too: the first report of
+     * {@link ClusterLockReporter} on that set will include the lock.
      */
     Optional<NodeSetResolution.Waiting> checkSharedSetIsNamed(
             DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {

@@ -21,8 +21,8 @@ import java.util.stream.Stream;
 
 /**
  * An outage of a Leader lock: its Service or readiness gate leads to no pod, or a worker is waiting while no worker is
- * active. A missing report alone does not count as one. Every startup and every hand-over causes a brief outage, so
- * {@link OutageTimers} delays the report.
+ * active. A pod that merely fails to report its state does not count as an outage. Every startup and every hand-over
+ * causes a brief outage, so {@link OutageTimers} keeps it out of the status until its grace period has passed.
  *
  * @param gracePeriod how long a healthy workload may be in this state
  */
@@ -85,8 +85,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectNoProgramReady(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
-        // One supervised pod suffices, because a pod omits the holdfast-run flag while it hands over because of
-        // appHealth.
+        // It suffices that one pod reports running under holdfast-run, because a pod omits that flag while it hands
+        // over after a failed appHealth check.
         boolean failEverywhere = spec.appHealth() != null
                 && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lock(), pod))
                 && candidates.stream()
@@ -177,8 +177,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     }
 
     /**
-     * Why the pod cannot take the lock, as the end of a sentence. A missing quorum is left out, because the lock's
-     * condition {@code Ready} already reports it.
+     * Why the pod cannot take the lock, as a phrase that follows the pod's name in a message. Empty if it can. A
+     * missing quorum is left out, because the lock's condition {@code Ready} already reports it.
      */
     private static Optional<String> whyCannotAcquire(String lock, Pod pod) {
         Optional<Cause> cause = LockHolders.notHeldCause(lock, pod);

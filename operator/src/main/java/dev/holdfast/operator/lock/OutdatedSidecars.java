@@ -19,7 +19,7 @@ final class OutdatedSidecars {
 
     /**
      * Returns a message suffix that advises a restart of the pods whose sidecar is older than the Secret and reaches no
-     * quorum. Empty if there are none. It applies to a lock whose Redis nodes have a quorum.
+     * quorum. Empty if there are none. The advice is valid only if the Redis nodes in the Secret do have a quorum.
      */
     static String restartAdvice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());

@@ -31,12 +31,13 @@ import java.util.stream.Collectors;
 
 /**
  * Pauses and resumes locks. A pause marker makes the Redis nodes refuse the lock, so a pause works with sidecars of
- * every version. Another replica can continue from the status and the Redis nodes, and only restarts the timeouts.
- * Thread-safe for different locks.
+ * every version. If the operator's leader changes, the new one continues from the lock's status and the Redis nodes;
+ * only the timeouts start again. Thread-safe for different locks.
  *
  * <ol>
  *   <li>The status records {@code barred}, so that a later replica knows that it must remove the pause marker.
- *   <li>The operator sets the marker on the free slots, and requests that the holders hand over to the marker.
+ *   <li>The operator sets the marker on the free slots, and requests a hand-over from each holder. The request names
+ *       the marker as successor, so that no pod gets the released slot.
  *   <li>A holder that does not hand over in time is displaced: the Redis nodes stop renewing its lease. A holder whose
  *       containers would keep running without the lock is exempt.
  *   <li>The operator sets the marker again periodically, because Redis nodes may lose their data.
@@ -46,8 +47,9 @@ import java.util.stream.Collectors;
 final class PauseController {
 
     /**
-     * How long a holder gets to hand over before it is displaced. The request takes a few seconds to reach the sidecar,
-     * and the last granted validity then lasts at most ten seconds.
+     * How long the holder of a paused lock gets to hand over before the Redis nodes stop renewing its lease. The
+     * request takes a few seconds to reach the sidecar, which then waits at most ten seconds for the validity that it
+     * last granted to its application.
      */
     static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(20);
 
@@ -64,8 +66,9 @@ final class PauseController {
     private static final Duration PREFERRED_POD_WAIT_TIMEOUT = Duration.ofSeconds(12);
 
     /**
-     * How long pods must campaign for a lock without a holder before the operator suspects a stray pause marker. Pods
-     * acquire a free lock much sooner, and the call to Redis must not delay the update of their Service.
+     * How long pods must campaign for a lock without a holder before the operator suspects a leftover pause marker and
+     * tries to remove it. Pods normally acquire a free lock much sooner, so the delay keeps that call to Redis from
+     * slowing down the Service's update in a normal hand-over.
      */
     private static final Duration STRAY_MARKER_CHECK_DELAY = Duration.ofSeconds(3);
 
@@ -117,8 +120,9 @@ final class PauseController {
     }
 
     /**
-     * Sets or refreshes the pause marker of a paused lock, and displaces overdue holders. Blocks for up to a second
-     * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
+     * Sets or refreshes the pause marker of a paused lock, and blocks the renewals of holders that have not handed over
+     * in time. Waits for up to a second if a holder may be about to release, in order to set the marker right
+     * afterwards. Returns what the Redis nodes show, or empty if they were not queried.
      */
     Optional<PauseState> advancePause(
             DistributedLock lock,
@@ -160,9 +164,9 @@ final class PauseController {
     }
 
     /**
-     * How long a holder may keep its lease during a pause before it is displaced. A pause for a new shard count ends
-     * automatically, so it also waits for the running rounds of each pod that has confirmed the new count. Otherwise
-     * those rounds would overlap with the work on the new shards.
+     * How long a holder may keep its lease during a pause before the Redis nodes stop renewing it. In a pause for a new
+     * shard count, a pod that has confirmed that count also gets the shard hand-over timeout to finish its running
+     * work. Such a pause ends automatically, so unfinished work would overlap with the work on the new shards.
      */
     static Duration displacementTimeout(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
@@ -179,8 +183,8 @@ final class PauseController {
 
     /**
      * Whether a holder may soon release the lock, so that an older sidecar could acquire it before the pause marker is
-     * set. A pod that must keep its lock, such as that of a Job, may hold it for hours, so it counts only while a pod
-     * is campaigning.
+     * set. A holder that is never asked to hand over, such as a Job's pod with {@code WhenHeld}, may keep the lock for
+     * hours. It therefore counts only while another pod is campaigning.
      */
     private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
@@ -258,8 +262,8 @@ final class PauseController {
         if (finding.isEmpty()) {
             return LockStatusWriter.CACHE_SYNC_DELAY;
         }
-        // Refresh the marker before a restarted Redis node votes again. Its quarantine lasts longer than
-        // maxLeaseDuration.
+        // A restarted Redis node has lost the pause marker, so set it again before the node leaves quarantine. The
+        // quarantine lasts longer than maxLeaseDuration.
         Duration refreshInterval =
                 Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
         if (finding.get().isPaused()) {
@@ -277,8 +281,8 @@ final class PauseController {
      * <p>If pods campaign but none gets the lock, it also removes a stray marker that the status does not record. A
      * deleted lock of the same name can leave one behind.
      *
-     * @param sharedLock the state of a shared lock, which shows stray markers directly. Its pods also campaign without
-     *     success while another cluster holds or pauses it
+     * @param sharedLock the state of a lock that clusters share, which shows directly whether it has a stray marker.
+     *     Campaigning pods prove nothing there, because another cluster may hold or pause the lock
      * @return the delay until the next call; empty if nothing is left to do
      */
     Optional<Duration> removePauseMarker(
@@ -318,8 +322,9 @@ final class PauseController {
     }
 
     /**
-     * Whether no pod of the best rank is campaigning yet, although the pods' ranks differ. Sidecars learn of the end of
-     * a pause one after another, and the first one would get the lock regardless of its rank.
+     * Whether the pods have different ranks in {@code spec.prefer}, and no pod of the best rank has resumed campaigning
+     * yet. Sidecars learn of the end of a pause one after another, so without waiting, the first one would get the lock
+     * regardless of its rank.
      */
     private static boolean isPreferredPodStillPaused(DistributedLock lock, LockHolders pods) {
         ToIntFunction<Pod> rank = pod ->

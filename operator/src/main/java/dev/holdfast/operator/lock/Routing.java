@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * makes no remote calls.
  *
  * @param targetPods the pods that get the Service's traffic and the holder label
- * @param unreachablePods the pods to mark in Redis. A marked holder hands over if an unmarked pod is waiting
+ * @param unreachablePods the pods to mark as unreachable in Redis. A marked holder hands over if an unmarked pod is
+ *     waiting
  * @param mayHaveLostHolder whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
  *     nodes
  * @param needsPeriodicRecheck whether the result can change even if no pod does
@@ -39,19 +40,20 @@ record Routing(
     private static final Duration TERMINATION_OVERDUE_AFTER = Duration.ofSeconds(30);
 
     /**
-     * How long a holder may be unready before it is suspected to be unreachable. A healthy kubelet has applied the
-     * readiness gate by then.
+     * How long a holder may be unready before the operator suspects that its Kubernetes node is unreachable. By then, a
+     * healthy kubelet would have seen the readiness gate open and set the pod Ready.
      */
     private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
     /**
-     * How long a former holder gets to replace a report that the operator has withdrawn. A sidecar that can reach the
-     * API server has done so by then.
+     * How long a former holder gets to update its pod condition after the operator has set that to false, before the
+     * pod counts as unreachable. A sidecar that can reach the API server has done so by then.
      */
     private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
-     * Computes the routing. It trusts its inputs, so the caller must confirm cached pods where that matters.
+     * Computes the routing. It does not check whether the pods are current, so the caller must read them again from the
+     * API server before it acts on a suspicion.
      *
      * @param lostNodes the Kubernetes nodes that are known to be lost
      */
@@ -65,9 +67,10 @@ record Routing(
         int unreportedSlots = Math.max(0, spec.holders() - targets.size());
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
-        // A sidecar that cannot report would keep its mark even after an outage of the API server. So a former holder
-        // is marked only while the current holders' reports prove that pods can reach the API server. The mark also
-        // makes it report again after a restore of etcd.
+        // A former holder that has not updated its condition is marked as unreachable only while all slots have
+        // reporting holders, which proves that pods can reach the API server. Otherwise a sidecar that cannot report
+        // would stay marked even after an outage of the API server has ended. The mark also makes a sidecar report
+        // again after a restore of etcd.
         Predicate<Pod> isSuperseded =
                 pod -> unreportedSlots == 0 && claimWithdrawnAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
@@ -90,14 +93,15 @@ record Routing(
             }
         }
 
-        // Kubernetes reflects a lost node only in pods that were Ready, so any holder that stays unready may be on one.
+        // When a Kubernetes node is lost, only its pods that were Ready get a changed status. So any holder that stays
+        // unready may be on a lost node.
         boolean mayHaveLostHolder = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
                         .anyMatch(heldLease -> withoutTraffic.contains(heldLease.pod())
                                 && isOlder(heldLease.since(), UNREADY_GRACE_PERIOD, now));
-        // A marked standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys of
-        // many locks for days.
+        // An unreachable standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys
+        // of many locks for days.
         boolean needsPeriodicRecheck = mayHaveLostHolder
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
@@ -110,9 +114,10 @@ record Routing(
     }
 
     /**
-     * Whether a standby could receive traffic if it replaced a holder that does not report and therefore gets none.
-     * With a readiness gate, the standby must be able to report, because only a report opens the gate. A standby whose
-     * report names this holder has reached the API server since the term began.
+     * Whether a standby would get traffic if it took over from this holder, which gets none because it cannot update
+     * its pod. With a readiness gate, the standby must be able to update its own pod, because only that opens the gate.
+     * A standby proves this if its condition names this holder, because it has then reached the API server during the
+     * current term.
      */
     private static boolean canReplaceHolder(
             DistributedLockSpec spec, LockHolders pods, Pod standby, Pod holder, Instant now) {
@@ -139,7 +144,8 @@ record Routing(
     }
 
     /**
-     * The time at which the operator withdrew the pod's claim. Empty if it did not, or if the pod has reported since.
+     * When the operator set the pod's lock condition to false because the pod no longer held the lock. Empty if it did
+     * not, or if the sidecar has updated the condition since.
      */
     private static Optional<String> claimWithdrawnAt(LockHolders pods, Pod pod) {
         return LockHolders.condition(pods.lock(), pod)

@@ -52,7 +52,9 @@ final class ShardMigration {
     /** The shard count of a lock whose mode is not Shards. */
     private static final int NO_SHARDS = 0;
 
-    /** The waits for old leases to expire, by lock uid. */
+    /**
+     * Times how long each lock has been without old pods, to tell when their leases have expired. Keyed by lock uid.
+     */
     private final LeaseExpiryWait leaseExpiryWaits;
 
     /**
@@ -61,7 +63,8 @@ final class ShardMigration {
      *
      * @param nodes the Redis nodes; not ready if no configuration may be written for the lock
      * @param shards the shard count in effect; 0 in other modes, or if none is in effect
-     * @param pendingChange the pending change because of which the lock is not Ready, although its pods work
+     * @param pendingChange why the lock is not Ready although its pods work, such as a pending change of the shard
+     *     count
      * @param maxHeldLeaseDuration the longest lease that a pod with this shard count may hold. It can exceed the spec, because
      *     a held lease keeps its duration
      */
@@ -77,8 +80,9 @@ final class ShardMigration {
         }
 
         /**
-         * The layout to use once the pause marker guarantees that no lease with the old shard count exists or can be
-         * acquired. It completes a resize that was waiting for this.
+         * Returns the layout with the new shard count if a resize is waiting for the lock to pause, and otherwise this
+         * layout. Call it once the pause marker guarantees that no lease with the old shard count exists or can be
+         * acquired.
          */
         LockLayout afterPauseConfirmed() {
             return resize.requiresPause()
@@ -193,8 +197,8 @@ final class ShardMigration {
         boolean hasWaited = Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> status.conditions().stream())
                 .anyMatch(condition -> condition.getReason().equals(REASON_MODE_CHANGING));
-        // The lock has had no configuration while it waited, so any sidecar that has run uses the configuration of the
-        // earlier lock.
+        // No configuration is written while the lock waits for a change of mode. So any sidecar that has run must be
+        // using the configuration of the earlier, deleted lock.
         List<Pod> old = pods.livePods().stream()
                 .filter(pod -> (hasWaited && LockHolders.hasSidecarEverRun(pod))
                         || (isOlderThanLock(pod, lock)
@@ -271,8 +275,8 @@ final class ShardMigration {
     }
 
     /**
-     * Whether all old pods are gone and their leases have expired. The wait is not reset until the configuration
-     * contains the change, because writing it may fail.
+     * Whether all old pods are gone and their leases have expired. The elapsed timer is kept until the configuration
+     * contains the change, so that a failed write does not restart the wait.
      */
     private boolean haveOldLeasesExpired(DistributedLock lock, List<Pod> old, Duration lease) {
         if (!old.isEmpty()) {

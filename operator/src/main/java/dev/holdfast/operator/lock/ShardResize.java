@@ -42,8 +42,8 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
     }
 
     /**
-     * Whether the resize must wait for this pod's confirmation. A pod whose claim the operator has withdrawn is
-     * skipped, because it is frozen or disconnected and may never respond.
+     * Whether the resize must wait for this pod's confirmation. A pod is skipped if the operator had to correct its
+     * stale lock condition, because that pod is frozen or disconnected and may never respond.
      */
     private static boolean mustConfirm(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null

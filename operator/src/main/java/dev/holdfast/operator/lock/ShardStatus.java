@@ -24,7 +24,10 @@ import java.util.stream.IntStream;
 record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, PauseController.PauseStatus pauseStatus)
         implements ModeSpecificStatus {
 
-    /** The maximum number of pod names in a list. This many names of the maximum length fit into {@code formatHeldBy}. */
+    /**
+     * The maximum number of pod names in a status field or message. This many names of the maximum length still fit
+     * into {@code status.heldBy}.
+     */
     static final int MAX_LISTED_PODS = 7;
 
     @Override
@@ -55,8 +58,8 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
     }
 
     /**
-     * Records the Events only after a successful write, because a stale previous status would group the wrong shards
-     * into an Event.
+     * Records one Event for each pod that has acquired or released shards. This waits for a successful write, because a
+     * comparison with a stale status would list the wrong shards in an Event.
      */
     @Override
     public void afterWrite(EventRecorder events, HolderChanges holderChanges) {

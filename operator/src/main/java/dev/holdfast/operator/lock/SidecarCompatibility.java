@@ -8,18 +8,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides whether the file of a Mutex lock marks its {@code maxLeaseDuration} as
- * {@linkplain LockFile.LeaseLimit#isRequired required}. Older sidecars reject such a file, whereas they would ignore an
- * optional limit, so only a required limit shortens the quarantine. A wrong decision therefore never breaks mutual
- * exclusion; these rules only keep older sidecars working.
+ * Decides whether the file of a Mutex lock marks its {@code maxLeaseDuration} as {@linkplain
+ * LockFile.LeaseLimit#isRequired required}. Older sidecars reject a file with a required limit, but silently ignore an
+ * optional one. The quarantine of restarted Redis nodes is therefore shortened only for a required limit. A wrong
+ * decision here never breaks mutual exclusion; it can only keep older sidecars from working.
  *
  * @param isLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
- * @param incompatibleImage the image of a sidecar that has rejected the file, for as long as pods have that image or would get it
+ * @param incompatibleImage the image of a sidecar that has rejected the file. It is remembered as long as any pod has
+ *     that image or new pods would get it
  */
 record SidecarCompatibility(boolean isLimitRequired, Optional<String> incompatibleImage) {
 
     /**
-     * The state that works with sidecars of any version. It is used for a lock whose limit cannot shorten a quarantine.
+     * The state in which {@code maxLeaseDuration} is optional, so that sidecars of any version accept the lock's file.
+     * It is used if the lock has no such limit or does not use the cluster-wide node set.
      */
     static final SidecarCompatibility ANY_VERSION = new SidecarCompatibility(false, Optional.empty());
 

@@ -64,8 +64,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
             return unconfirmed("Suspending", "the operator begins to pause the lock" + held);
         }
         PauseState found = finding.get();
-        // Redis nodes that are unresponsive or in quarantine grant nothing, so only a holder disproves a confirmed
-        // pause.
+        // Once confirmed, a pause stays confirmed until a holder appears. Losing the quorum does not disprove it,
+        // because Redis nodes that are unresponsive or in quarantine grant no leases.
         boolean isUndisputed =
                 leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
         if (wasConfirmed ? isUndisputed : found.isPaused() && holders.isEmpty()) {
@@ -116,8 +116,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
     }
 
     /**
-     * Whether the pod must keep its locks for as long as it runs. It has {@code WhenHeld} without {@code on-lost:
-     * Stop}, so nothing would stop its containers after it lost a lock.
+     * Whether the pod's containers would keep running if it lost a lock, so that the operator must not take the lock
+     * away. That applies to a pod with {@code WhenHeld} but without {@code on-lost: Stop}.
      */
     static boolean mustKeepLocks(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();

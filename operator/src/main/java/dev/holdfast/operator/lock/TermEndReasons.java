@@ -38,8 +38,9 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     private static final Duration TIMESTAMP_TOLERANCE = Duration.ofSeconds(1);
 
     /**
-     * How soon after the end of a term the operator must see the pod's report for the shard to count as released. A pod
-     * that keeps other shards reports no release time.
+     * How soon after a shard's term has ended the operator must see the pod's report without that shard, for the end to
+     * count as a graceful release. The operator has to time this itself, because a pod that keeps other shards reports
+     * no release time.
      */
     private static final Duration SHARD_RELEASE_REPORT_WINDOW = Duration.ofSeconds(5);
 
@@ -51,8 +52,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     private static final EndReason SHARD_RELEASED = new EndReason("Released", "the pod kept other shards");
 
     /**
-     * The end of a term that only Redis revealed. Later leaders of the operator match this message, so that they do not
-     * accept the pod's stale claim again.
+     * The reason for a term whose end Redis showed but the pod never reported. Later leaders of the operator look for
+     * this exact message in the history, so that they do not accept the pod's stale report again.
      */
     private static final EndReason CONTRADICTED_BY_REDIS =
             new EndReason("Unknown", "Redis showed the end, which the pod did not report");
@@ -118,15 +119,16 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
             return new EndReason("PodDeleted", null).applyTo(term, until);
         }
-        // Prefer the reported time, because a sidecar that has resumed the lease started later than the term.
+        // Prefer the acquisition time that the pod last reported to the term's start. A restarted sidecar may have
+        // resumed the lease, and that restart must not count as the crash that ended the term.
         String reported = holder.map(Holder::since).orElse(term.since());
         return reasonFromPod(pod.get(), term, reported, until).applyTo(term, until);
     }
 
     /**
-     * Revises the reason of a term that was recorded as vanished, if the pod's report of the release has arrived since.
-     * A successor may report sooner than the pod that released the lock. A pod that really vanished reports a later
-     * time, or nothing.
+     * Corrects the end reason {@code Vanished} of a term if the pod's report of its release has arrived since. This
+     * happens when the successor reports sooner than the pod that released the lock. A pod that really vanished reports
+     * nothing, or a time after the end of the term.
      */
     Turn reviseIfReleaseReported(Turn term) {
         if (!Objects.equals(NO_RELEASE_REPORTED.message, term.message())) {

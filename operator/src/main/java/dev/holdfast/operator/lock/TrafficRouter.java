@@ -19,28 +19,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies the {@link Routing} of a lock: updates the Service and labels, and marks unreachable pods in Redis. Cached
- * pods suffice for routing by the pods' own reports. Before it routes based on Redis, acts on an unready holder, or
- * marks a pod, it reads the pods from the API server and decides again. Thread-safe.
+ * Applies the {@link Routing} of a lock: updates the Service and labels, and marks unreachable pods in Redis. Routing
+ * by the pods' own reports uses cached pods. The pods are read again from the API server before riskier steps: routing
+ * to a holder that only Redis shows, acting on an unready holder, or marking a pod as unreachable. Thread-safe.
  */
 final class TrafficRouter {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.Traffic");
 
-    /** TTL of a mark in Redis. It exceeds the resync period, so the leader refreshes its marks in time, and those of a former leader expire. */
+    /**
+     * The TTL of the Redis entry that marks a pod as unreachable. It exceeds the resync period, so the operator's
+     * leader refreshes its entries in time, while those of a former leader expire.
+     */
     static final Duration MARK_TTL = Duration.ofMinutes(3);
 
     /**
-     * The interval at which the routing is checked again and the marks are rewritten, because the Redis nodes or the
-     * pod may have missed a mark.
+     * The interval at which an unsettled routing is checked again. Unreachable pods are also marked again in Redis at
+     * this interval, because a Redis node or the pod may have missed the earlier write.
      */
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
     /**
-     * How long the standbys keep their marks after all pods of a lock were unreachable. After an outage of the API
-     * server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move to
-     * whichever pod recovers or reports first.
+     * How long standbys stay marked as unreachable after all pods of a lock were unreachable at once. After an outage
+     * of the API server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move
+     * to whichever pod recovers or reports first.
      */
     private static final Duration OUTAGE_RECOVERY_PERIOD = Duration.ofSeconds(40);
 
@@ -63,7 +66,7 @@ final class TrafficRouter {
     }
 
     /**
-     * Updates the lock's routing and marks. May block on the API server.
+     * Routes the lock's traffic to its holders, and marks its unreachable pods in Redis. May block on the API server.
      *
      * @param marker writes the marks; empty to reuse the last one
      * @param expose points the lock's Service and holder label at the given pods
@@ -109,7 +112,8 @@ final class TrafficRouter {
     }
 
     /**
-     * Writes and removes the lock's marks in Redis. Returns whether any mark is kept only because of {@link #OUTAGE_RECOVERY_PERIOD}.
+     * Marks the lock's unreachable pods in Redis, and removes the marks of the others. Returns whether any reachable
+     * pod stays marked because of {@link #OUTAGE_RECOVERY_PERIOD}.
      */
     private synchronized boolean syncMarks(String uid, Optional<UnreachableMarker> given, Routing routing, int living) {
         long now = nanoClock.getAsLong();
@@ -126,8 +130,8 @@ final class TrafficRouter {
         long keptUntilNanos = living > 1 && unreachable.size() == living
                 ? now + OUTAGE_RECOVERY_PERIOD.toNanos()
                 : last.keptUntilNanos;
-        // Drop the retained marks if a holder has recovered but is unready. It needs a successor, and a marked
-        // successor would pass the lock back.
+        // After an outage, stop keeping the standbys marked as unreachable if a holder has recovered but is unready.
+        // That holder needs a successor, and a successor that is still marked would pass the lock back.
         boolean keepsMarks = keptUntilNanos - now > 0
                 && routing.targetPods().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());

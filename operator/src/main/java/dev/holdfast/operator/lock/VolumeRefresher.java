@@ -26,7 +26,10 @@ import java.util.regex.Pattern;
  */
 record VolumeRefresher(PodPatches patches, Clock wallClock) {
 
-    /** The delay between attempts. By then, a sidecar has read its files and reported. */
+    /**
+     * The delay between attempts to refresh a pod's volume. If an attempt has worked, the sidecar has read the new file
+     * and updated its pod condition by then.
+     */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(3);
 
     private static final int MAX_ATTEMPTS = 3;
@@ -50,7 +53,8 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      */
     Optional<Duration> triggerRefresh(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
         boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
-        // A pause in another cluster does not change this lock's generation, so it uses the placeholder 0.
+        // Attempts are counted per generation of the lock. A pause in another cluster does not change the generation,
+        // so its attempts are counted under 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
         return triggerRefresh(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
     }
@@ -89,8 +93,9 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     }
 
     /**
-     * Whether the pod was refreshed before and has not reported since the operator withdrew its claim. Such a sidecar
-     * may be paused without being able to report it, and would otherwise learn of the resume up to a minute late.
+     * Whether the pod's volume was refreshed before, and its sidecar has not updated the lock condition since the
+     * operator set that to false. Such a sidecar may be paused without being able to report it, so it needs a refresh
+     * too. It would otherwise learn of the resume up to a minute late.
      */
     private static boolean mayBeUnableToReport(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lock()))

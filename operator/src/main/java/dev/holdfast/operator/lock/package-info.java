@@ -1,5 +1,5 @@
 /**
- * Reconciles DistributedLockAdapter: creates the objects that a lock needs in its namespace, routes traffic to its holders,
+ * Reconciles DistributedLocks: creates the objects that a lock needs in its namespace, routes traffic to its holders,
  * and writes its status.
  */
 @NullMarked

@@ -75,7 +75,8 @@ public record ClusterLockReporter(
                 .map(condition -> condition.getReason())
                 .orElse("");
         if (reason.equals(SharingRules.REASON_NODE_SET_NOT_NAMED)) {
-            // The lock has no configuration, so only the pods of an earlier lock can run.
+            // The operator has withheld this lock's configuration, so any sidecar that runs belongs to an earlier lock
+            // of the same name.
             return pods.livePodsOnOtherNodeSet(set).anyMatch(LockHolders::hasSidecarEverRun)
                     ? new ClusterLockReport.OnOtherNodes()
                     : new ClusterLockReport.NoLock();

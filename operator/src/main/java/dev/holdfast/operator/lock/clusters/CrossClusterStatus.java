@@ -17,7 +17,8 @@ import java.util.Optional;
  * @param cluster the name of this cluster; empty unless it shares the lock
  * @param remoteHolder the holder, if it runs in another cluster
  * @param pausingClusters the other clusters that have paused the lock
- * @param sharedSetNotNamed present if the lock may be meant for a shared node set that it does not name
+ * @param sharedSetNotNamed the reason to wait if clusters share a node set that the lock's {@code spec.nodeSet} should
+ *     name, but does not
  */
 public record CrossClusterStatus(
         Optional<String> cluster,

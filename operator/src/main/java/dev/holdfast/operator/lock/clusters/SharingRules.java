@@ -89,8 +89,8 @@ public final class SharingRules {
     }
 
     /**
-     * Makes a lock that does not use this shared node set wait until this cluster has published that fact on the set
-     * (rule 3 of this class).
+     * For a lock that runs on other Redis nodes than this shared node set, returns a reason to wait until this cluster
+     * has told the other clusters so, in a report on the set (rule 3 of this class).
      */
     public static Optional<Waiting> checkReportIsPublished(RedisNodeSet set, Optional<String> published) {
         return published
@@ -116,8 +116,9 @@ public final class SharingRules {
     }
 
     /**
-     * Withholds the Redis nodes from a lock that should name a shared node set and does not. A lock that already has a
-     * configuration keeps its nodes, and a lock that waits for a node set migration keeps that reason.
+     * Returns a reason to wait instead of the Redis nodes if the lock should name a shared node set and does not. The
+     * given result is returned unchanged if the lock already has a configuration, or is waiting for a node set
+     * migration.
      */
     public static NodeSetResolution blockIfSharedSetNotNamed(
             NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
@@ -127,7 +128,8 @@ public final class SharingRules {
     }
 
     /**
-     * Returns the given Redis nodes, or the reason why the lock may not use them if they are a shared node set.
+     * Checks whether the lock may use a node set that clusters share. Returns the given Redis nodes if it may, or if
+     * they are not shared, and otherwise the reason to wait.
      *
      * @param configuration the configuration that the lock's sidecars read last
      */

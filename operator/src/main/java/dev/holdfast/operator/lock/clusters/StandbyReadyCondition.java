@@ -31,7 +31,8 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         if (sharedLock.contenders().isEmpty()) {
             return UNKNOWN;
         }
-        // The wait queue on the Redis nodes lists only pods that campaign, so otherwise use the operators' reports.
+        // The wait queue on the Redis nodes lists only pods that campaign, which they do only for an unpaused Leader
+        // lock. For any other lock, use the counts that the clusters' operators report.
         boolean hasQueue = lock.getSpec().mode() == Mode.Leader
                 && sharedLock.pausingClusters().isEmpty();
         List<ClusterShare> clusters = sharedLock.sharing().clusters().stream()

@@ -17,7 +17,10 @@ final class CordonPolicy implements HandoverPolicy {
         return cordonSettleTimes(succession);
     }
 
-    /** For each pod of the lock, the time at which the last cordon or uncordon of its Kubernetes node has settled. */
+    /**
+     * For each pod of the lock, the time at which {@link CordonState#SETTLE_DELAY} has passed since its Kubernetes node
+     * was last cordoned or uncordoned.
+     */
     static Stream<Instant> cordonSettleTimes(Succession succession) {
         return succession.rankedPods().stream().map(pod -> pod.cordon().settledAt());
     }
@@ -28,8 +31,9 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     /**
-     * A drain must finish, so it ignores a failed pod's backoff. The exception is a pod from which the lock went to a cordoned
-     * Kubernetes node, because the lock would otherwise move back and forth.
+     * A hand-over off a cordoned node ignores the backoff of a successor that has failed before, because the drain must
+     * finish. The backoff applies only if that failure moved the lock to a cordoned node, because the lock would
+     * otherwise move back and forth between the two pods.
      */
     @Override
     public boolean waitsForBackoff(PodFailure failure) {

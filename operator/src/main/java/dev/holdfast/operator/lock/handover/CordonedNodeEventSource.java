@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class CordonedNodeEventSource extends SimpleInboundEventSource<DistributedLock> {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.handover.CordonedMachines");
 
     /**
@@ -50,7 +50,10 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     private final LongSupplier nanoClock;
     private final Function<String, Stream<ResourceID>> locksOnKubernetesNode;
 
-    /** The cordon state by Kubernetes node name. An uncordoned node is kept only until that change has settled. */
+    /**
+     * The cordon state by Kubernetes node name. An uncordoned node's entry is needed only for {@link
+     * CordonState#SETTLE_DELAY}, and is then discarded.
+     */
     private final Map<String, CordonState> cordons = new ConcurrentHashMap<>();
 
     /**
@@ -77,8 +80,8 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     }
 
     /**
-     * Starts the watch and waits for the initial list, so that the first reconciliation moves no lock to a cordoned
-     * node.
+     * Starts the watch and waits up to ten seconds for the initial list, so that the first reconciliation moves no lock
+     * to a cordoned node.
      */
     @Override
     public void start() {

@@ -28,7 +28,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     /**
      * Whether the pods' revisions must be read from the API server, because this cause may move the lock from the holder.
      *
-     * @param succession a plan in which no pod is outdated
+     * @param succession a preliminary plan, made without revisions
      */
     boolean needsRevisions(Succession succession, RankedPod holder);
 
@@ -38,21 +38,25 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     }
 
     /**
-     * Whether this cause also applies to a holder that has a pending hand-over request, or that has a {@link RankedPod#whyHandoverIsHarmful}.
-     * No cause replaces a pending request that the operator made for a cause that is not mandatory.
+     * Whether this cause requests a hand-over even if a user has already requested one, or if losing the lock would
+     * harm the holder (see {@link RankedPod#whyHandoverIsHarmful}). Even a mandatory cause does not replace the
+     * operator's own pending request for a non-mandatory cause.
      */
     default boolean isMandatory() {
         return false;
     }
 
-    /** Whether a hand-over records a {@link Nomination} on the successor, and waits for the backoff of an earlier one. */
+    /**
+     * Whether a pod gets a backoff if it is named as successor for this cause but does not take and keep the lock. Each
+     * attempt is then recorded on that pod as a {@link Nomination}.
+     */
     default boolean tracksNominations() {
         return true;
     }
 
     /**
-     * Whether this cause waits for the backoff of a pod that has failed. Normally it does, because it would otherwise undo the
-     * hand-over that took the lock from that pod.
+     * Whether a pod that has failed before may be named as successor for this cause only after its backoff. That is the
+     * default, because the lock would otherwise return at once to the pod that it was just taken from.
      */
     default boolean waitsForBackoff(PodFailure failure) {
         return true;

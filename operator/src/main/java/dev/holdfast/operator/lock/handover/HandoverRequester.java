@@ -190,8 +190,9 @@ public final class HandoverRequester {
     }
 
     /**
-     * Maintains the backoff annotations. Removes expired failures and the nomination of a pod that has kept the lock
-     * long enough, and records an Event for each nomination that has failed.
+     * Maintains the pod annotations that record backoffs. Removes each expired {@link PodFailure}, and the {@link
+     * Nomination} of a successor that has kept the lock long enough. Records an Event for each named successor that did
+     * not take and keep the lock.
      */
     private void updateBackoffAnnotations(DistributedLock lock, Succession succession) {
         LockHolders pods = succession.pods();
@@ -229,8 +230,8 @@ public final class HandoverRequester {
     }
 
     /**
-     * Whether the holder got the lock after a nomination that is still on record, because the holder has yet to prove
-     * stable.
+     * Whether the holder still has the annotation from when the operator named it as successor. The annotation is
+     * removed once the holder has kept the lock for {@link Succession#STABILIZATION_PERIOD}.
      */
     private static boolean isOnProbation(Succession succession, HeldLease heldLease) {
         return Nomination.of(succession.pods().lock(), heldLease.pod()).isPresent();

@@ -41,8 +41,8 @@ record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause,
     }
 
     /**
-     * The annotation patches, in the order in which to apply them. The request itself comes last, so that the failure
-     * and the attempt are already counted if the operator stops halfway.
+     * The annotation patches, in the order in which to apply them. The request itself comes last, so that no hand-over
+     * happens without its {@link PodFailure} and {@link Nomination} records if the operator stops halfway.
      */
     List<AnnotationPatch> patches(String lock, Instant now) {
         List<AnnotationPatch> patches = new ArrayList<>();

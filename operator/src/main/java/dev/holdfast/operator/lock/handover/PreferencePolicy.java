@@ -18,7 +18,11 @@ final class PreferencePolicy implements HandoverPolicy {
         return pod.preferenceRank() < holder.preferenceRank() && !pod.isOutdated() && !pod.isCordoned();
     }
 
-    /** Waits until cordons have settled, and until the pod's readiness and the holder's term have both been stable. */
+    /**
+     * Delays the hand-over until the pod has been ready, and the holder has held the lock, for {@link
+     * Succession#STABILIZATION_PERIOD}. It also waits briefly after any pod's Kubernetes node was cordoned or
+     * uncordoned.
+     */
     @Override
     public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.concat(

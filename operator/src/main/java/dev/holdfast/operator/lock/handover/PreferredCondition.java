@@ -116,7 +116,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     again);
         }
         Instant ready = pod.readySince();
-        // If the pod has restarted since its failed attempt, report that it is settling, unless its backoff ends later.
+        // Report a failed hand-over to this pod while its backoff lasts. If the pod has turned ready again since, and
+        // its stabilization period ends later than the backoff, report that wait instead.
         Optional<Nomination> failure = succession
                 .failedNomination(heldLease, pod)
                 .filter(named -> !ready.isAfter(named.nominatedAt())

@@ -24,8 +24,9 @@ record RankedPod(
         Pod pod, CordonState cordon, boolean isOutdated, String workloadUid, int preferenceRank, boolean wouldYield) {
 
     /**
-     * Orders the pods that can work, the best first. All causes share this order, and the lock moves to a worse pod
-     * only after a failure, so hand-overs cannot form a cycle.
+     * Orders pods as successors, the best first: uncordoned, then of the newest revision, then by their rank in {@code
+     * spec.prefer}. All hand-over causes share this order, and the lock moves to a worse pod only after a failure, so
+     * hand-overs cannot form a cycle.
      */
     static final Comparator<RankedPod> BEST_FIRST = Comparator.comparing(RankedPod::isCordoned)
             .thenComparing(RankedPod::isOutdated)
@@ -44,7 +45,7 @@ record RankedPod(
         return cordon.isCordoned();
     }
 
-    /** Why this pod cannot take the lock and work now, as the end of a sentence. Empty if it can. */
+    /** Why this pod cannot take the lock and work now, as a clause for a status message. Empty if it can. */
     Optional<String> whyCannotTakeOver(LockHolders pods) {
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
@@ -57,8 +58,8 @@ record RankedPod(
     }
 
     /**
-     * Why this pod would do no work even if it acquired the lock, as the end of a sentence. These reasons are a subset
-     * of those of {@link #whyCannotTakeOver}.
+     * Why this pod would do no work even if it acquired the lock, as a clause for a status message. Empty if it would
+     * work. These reasons are a subset of those of {@link #whyCannotTakeOver}.
      */
     Optional<String> whyCannotWork(String lock) {
         if (!startsWhenHeld() && containersReady().isEmpty()) {
@@ -124,8 +125,8 @@ record RankedPod(
     }
 
     /**
-     * Why it would be harmful to take the lock from this pod while it keeps running, as the end of a sentence. Empty if
-     * a hand-over is harmless. A rollout requests one regardless; see {@link RolloutHolderEvictor}.
+     * Why it would be harmful to take the lock from this pod while it keeps running, as a clause for a status message.
+     * Empty if a hand-over is harmless. A rollout requests one regardless; see {@link RolloutHolderEvictor}.
      */
     Optional<String> whyHandoverIsHarmful() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));

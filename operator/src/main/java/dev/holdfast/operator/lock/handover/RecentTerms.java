@@ -40,8 +40,8 @@ record RecentTerms(List<Turn> history, Instant now) {
     }
 
     /**
-     * When a ready standby's last term ended, if the pod turned ready while it held the lock. Empty if it turned ready
-     * without the lock, which shows that its readiness probe does not depend on the lock.
+     * When a ready standby's last term ended, if the pod turned ready while it held the lock. Its readiness probe may
+     * then pass only with the lock, so its readiness may be stale. Empty if it turned ready without the lock.
      */
     Optional<Instant> lastTermEndIfReadyAsHolder(RankedPod pod) {
         Instant ready = pod.readySince();

@@ -26,9 +26,10 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
     private static final Duration MIN_EVICTION_DELAY = Duration.ofSeconds(30);
 
     /**
-     * Whether the holder should be evicted if it ignores this hand-over. That is ruled out if the successor has
-     * restarted its sidecar, as a pod does that could not create its containers. Such a successor must not cause the
-     * eviction of one working pod after another.
+     * Whether the holder should be evicted if it ignores this hand-over. This applies only to a holder with {@code
+     * WhenHeld} in a rollout. There is no eviction if the successor's sidecar has restarted, which happens when a pod
+     * cannot create its containers. Such a broken successor must not cause the eviction of one working pod after
+     * another.
      */
     static boolean mayNeedEviction(Succession succession, PlannedHandover plannedHandover) {
         return plannedHandover.cause() == HandoverCause.ROLLOUT

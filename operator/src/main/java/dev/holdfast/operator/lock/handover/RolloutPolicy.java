@@ -30,9 +30,10 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * Whether a new pod should get the lock before the old holder terminates. With a readiness gate, the rollout could not
-     * complete otherwise. With a Service, the lock then moves only once, and while both pods run. Under holdfast-run, only a term
-     * shows whether the new program starts.
+     * Whether a new pod should get the lock before the old holder terminates. With a readiness gate, the new pod is
+     * Ready only as holder, so the rollout could not complete otherwise. With a Service, an early hand-over moves the
+     * traffic only once, while both pods still run. Under holdfast-run, the new program starts only with the lock, so
+     * only then does a broken revision show.
      */
     private static boolean needsEarlyHandover(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
@@ -63,12 +64,13 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * Excludes a pod that a rollout has already named for an earlier term. Otherwise two pods of the old revision could pass the
-     * lock back and forth while that pod fails to take it.
+     * Excludes a pod that the rollout has already named as successor for an earlier term. Otherwise two pods of the old
+     * revision could pass the lock back and forth while that pod fails to take it.
      *
-     * <p>Requests for other causes do not count, because the pods that carry them keep running, and a StatefulSet's next pod has
-     * the same name. Nor do requests from before a term that the pod lost for being unready. Such a pod only waits for its {@link
-     * Succession#backoffEnd}, so that the rollout can finish.
+     * <p>Earlier hand-over requests for other causes do not exclude a pod. They stay on pods that keep running, and may
+     * name an earlier StatefulSet pod of the same name. A request is also ignored if the pod has since held the lock
+     * and lost it for being unready. Such a pod only waits for its {@link Succession#backoffEnd}, so that the rollout
+     * can finish.
      */
     @Override
     public boolean isExcluded(Succession succession, HeldLease heldLease, RankedPod pod) {
@@ -89,13 +91,16 @@ final class RolloutPolicy implements HandoverPolicy {
                         .isPresent());
     }
 
-    /** The rollout could not finish if the holder kept the lock. */
+    /** A rollout's hand-over is mandatory, because the rollout could not finish if the holder kept the lock. */
     @Override
     public boolean isMandatory() {
         return true;
     }
 
-    /** Instead of a backoff, {@link #isExcluded} limits the attempts of a rollout. */
+    /**
+     * A rollout gives a failed successor no backoff, because {@link #isExcluded} already keeps it from being named
+     * again.
+     */
     @Override
     public boolean tracksNominations() {
         return false;

@@ -141,7 +141,7 @@ public record Succession(
                 .findFirst();
     }
 
-    /** The holder, if a hand-over for this cause counts as its failure. */
+    /** Returns the holder if a hand-over for this cause records a {@link PodFailure} on it, and otherwise empty. */
     private Optional<RankedPod> failedHolder(HeldLease heldLease, HandoverCause cause) {
         return HandoverPolicy.of(cause).countsAsHolderFailure(this, heldLease)
                 ? Optional.of(holder(heldLease))
@@ -149,9 +149,10 @@ public record Succession(
     }
 
     /**
-     * Replaces the successor of a pending request, if that pod has failed while the holder waits for its granted
-     * validity to expire. A request cannot be withdrawn, so if no other pod qualifies, the new request names the holder
-     * itself. The lock is then reserved for no pod, and the sidecars' priorities decide.
+     * Plans a new hand-over request if the successor in the operator's pending request can no longer work, and the
+     * holder has not released the lock yet. A request cannot be withdrawn, so if no other pod qualifies, the new
+     * request names the holder itself. The released lock is then not kept for any pod, and goes to the standby with the
+     * highest priority.
      */
     private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isFree) {
         Optional<RankedPod> failed = pendingRequest(heldLease)
@@ -173,8 +174,8 @@ public record Succession(
     }
 
     /**
-     * Why a holder whose containers are not ready keeps an exposed lock, as the end of a sentence. Empty if it is ready, or if
-     * the lock is about to move.
+     * Why the operator does not move the lock away from a holder whose containers are not ready, as a clause for a
+     * status message. Empty if it is ready, or if the lock is about to move.
      */
     public Optional<String> whyUnreadyHolderStays(HeldLease heldLease) {
         return UnreadyPolicy.whyHolderStays(this, heldLease);
@@ -270,7 +271,8 @@ public record Succession(
     }
 
     /**
-     * The pod's last nomination as successor, if it was for an earlier term and the pod did not take and keep the lock.
+     * The record of the last time that the operator named this pod as successor, if that attempt failed. It has failed
+     * if it was for an earlier term, because the record is removed once a pod has taken and kept the lock.
      */
     Optional<Nomination> failedNomination(HeldLease heldLease, RankedPod pod) {
         return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != heldLease.token());

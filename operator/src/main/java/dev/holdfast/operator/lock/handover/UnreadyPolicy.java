@@ -20,8 +20,9 @@ import java.util.stream.Stream;
 final class UnreadyPolicy implements HandoverPolicy {
 
     /**
-     * How long a holder may be unready, so that a quick restart keeps its fencing token. The successor must have been ready for
-     * as long, so that the lock stays when all pods start or recover together.
+     * How long a holder may be unready before it must hand over, so that a quick restart of its application does not
+     * end its term. The successor must have been ready for just as long, so that the lock does not move when all pods
+     * start or recover together.
      */
     private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
@@ -38,7 +39,10 @@ final class UnreadyPolicy implements HandoverPolicy {
                 && !pod.runsOnlyAsHolder(succession.pods().lock());
     }
 
-    /** Why the holder keeps the lock regardless of its readiness, as the end of a sentence. Empty if readiness counts. */
+    /**
+     * Why the holder keeps the lock regardless of its readiness, as a clause for a status message. Empty if readiness
+     * counts.
+     */
     private static Optional<String> whyReadinessIsIgnored(Succession succession, RankedPod holder) {
         Optional<IdleUntil> idleUntil = succession.spec().idleUntil();
         if (!idleUntil.equals(Optional.of(IdleUntil.Ready))) {
@@ -51,7 +55,8 @@ final class UnreadyPolicy implements HandoverPolicy {
 
     @Override
     public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
-        // If a readiness probe passes only in the holder, a former holder still looks ready for a while after its term.
+        // Delay a hand-over to a recent former holder. If its readiness probe passes only while it holds the lock, it
+        // still looks ready for a while after its term.
         Optional<Instant> staleReadinessEnd = succession
                 .recentTerms()
                 .lastTermEndIfReadyAsHolder(pod)
@@ -66,9 +71,9 @@ final class UnreadyPolicy implements HandoverPolicy {
     /**
      * When the holder has been unready, and the successor ready, for the whole grace period.
      *
-     * <p>A standby's sidecar does not read its pod, so it may take a free lock long after the pod has turned unready. That time
-     * counts towards the grace period. A pod that was never ready may need the lock to become ready, so its grace period starts
-     * with its term.
+     * <p>A standby's sidecar does not know that its pod is unready, so it may take a free lock long after the pod has
+     * turned unready. The unready time before the term then counts towards the grace period. The exception is a pod
+     * that was never ready: it may need the lock to become ready, so its grace period starts with its term.
      */
     private static Instant gracePeriodEnd(Succession succession, HeldLease heldLease, RankedPod successor) {
         Instant unreadySince = succession

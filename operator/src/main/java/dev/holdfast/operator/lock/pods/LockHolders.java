@@ -61,13 +61,16 @@ public record LockHolders(
         Set<String> unreportedHolders,
         Set<String> renewingUnreportedHolders) {
 
-    /** The message of a pod's condition after Redis has contradicted it. Later leaders of the operator look for it. */
+    /**
+     * The message that the operator writes into a pod's condition when Redis shows that the pod's reported lease has
+     * ended. Later leaders of the operator look for this exact text.
+     */
     static final String CONTRADICTED_MESSAGE =
             "Redis shows that its lease has ended, and its sidecar has not reported that";
 
     /**
-     * How long the operator waits for the next holder after a release. The real wait is one to two seconds, because
-     * conditions have whole seconds.
+     * How long the Service and the holder label stay on the last holder after a release, while the operator waits for
+     * the next holder. The real wait is one to two seconds, because the timestamps of conditions have whole seconds.
      */
     public static final Duration HANDOVER_GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -111,8 +114,8 @@ public record LockHolders(
     }
 
     /**
-     * Returns a copy in which the leases with a smaller token are stale, because a pod of another cluster holds this
-     * token.
+     * Returns a copy without the leases whose fencing token is smaller than that of a holder in another cluster. Their
+     * pods move to {@code staleClaimants}.
      */
     public LockHolders supersededBy(long token) {
         Stream<Pod> superseded =
@@ -169,7 +172,7 @@ public record LockHolders(
     }
 
     /**
-     * The pods for which Redis contradicts every reported lease. A pod that still owns other shards is left out,
+     * The pods whose reported leases have all ended according to Redis. A pod that still owns other shards is left out,
      * because its condition is still correct.
      */
     public List<Pod> fullyContradictedPods() {
@@ -178,7 +181,10 @@ public record LockHolders(
                 .toList();
     }
 
-    /** Whether the operator has withdrawn this pod's claim because of Redis, and its sidecar has written nothing since. */
+    /**
+     * Whether the operator has set this pod's condition to false because its lease had ended on Redis, and the sidecar
+     * has not updated the condition since.
+     */
     public boolean isClaimWithdrawn(Pod pod) {
         return condition(lock, pod)
                 .filter(it -> CONTRADICTED_MESSAGE.equals(it.getMessage()))
@@ -384,9 +390,9 @@ public record LockHolders(
     }
 
     /**
-     * Whether the pod's status shows that its Kubernetes node is unreachable. Kubernetes then keeps everything that the
-     * kubelet and the sidecar wrote, and only sets {@code Ready} to false. Unlike a kubelet, it sets no reason, which
-     * identifies this case.
+     * Whether the pod's status shows that its Kubernetes node is unreachable. The node controller then sets the pod's
+     * {@code Ready} condition to false without a reason, and changes nothing else. A kubelet always gives a reason, so
+     * the missing reason identifies this case.
      */
     public static boolean isOnLostKubernetesNode(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
@@ -434,7 +440,7 @@ public record LockHolders(
         return reportsReason(pod, ConditionReasons.CAMPAIGNING);
     }
 
-    /** Whether the pod's sidecar has read {@code suspend}, and does not hold the lock. */
+    /** Whether the pod's sidecar reports that it has seen the lock's pause, and does not hold the lock. */
     public boolean isSuspended(Pod pod) {
         return reportsReason(pod, ConditionReasons.SUSPENDED);
     }

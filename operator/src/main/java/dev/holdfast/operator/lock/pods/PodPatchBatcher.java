@@ -33,7 +33,7 @@ final class PodPatchBatcher {
     /**
      * Sends the patch, possibly merged with others. Blocks until that request has succeeded, or rethrows its exception.
      *
-     * @param patch a strategic merge patch with the pod's uid, whose only list is that of the conditions
+     * @param patch a strategic merge patch with the pod's uid, in which {@code status.conditions} is the only list
      */
     void send(Map<?, ?> patch, Consumer<String> request) {
         Map<?, ?> metadata = (Map<?, ?>) Objects.requireNonNull(patch.get("metadata"));

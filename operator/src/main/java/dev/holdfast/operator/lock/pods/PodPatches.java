@@ -45,7 +45,7 @@ public final class PodPatches {
         this.wallClock = wallClock;
     }
 
-    /** Sets the label and the deletion cost on a holder, and removes them from another pod. */
+    /** Sets the holder label and the deletion cost on the pod if it is a holder, and otherwise removes them. */
     public void setHolderLabel(String lock, Pod pod, boolean isHolder) {
         String label = PodContract.holderLabel(lock);
         var cost = deletionCostPatch(pod, label, isHolder);
@@ -114,7 +114,10 @@ public final class PodPatches {
         withdrawClaim(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
     }
 
-    /** Like {@link #withdrawClaim}, for a claim that Redis contradicts. The sidecar's next report replaces the message. */
+    /**
+     * Sets a pod's lock condition to false like {@link #withdrawClaim}, with a message saying that Redis shows its
+     * lease as ended. The message stays until the sidecar next updates the condition.
+     */
     public void withdrawContradictedClaim(String lock, Pod pod) {
         withdrawClaim(lock, pod, LockHolders.CONTRADICTED_MESSAGE);
     }

@@ -29,9 +29,9 @@ public final class ShardClaims {
     private ShardClaims() {}
 
     /**
-     * Returns a snapshot with one lease for each shard that has an owner. A pod's claim counts as stale only when the
-     * pod has no shard left. Until then its condition is correct, and its sidecar may be about to report the shards
-     * that it has lost.
+     * Returns a snapshot with one lease for each shard that has an owner. A pod is listed as a stale claimant only if
+     * it owns none of the shards that it reports. While it still owns one, its condition is correct, and its sidecar
+     * may be about to report the loss of the others.
      *
      * @param count the shard count in effect. Pods that report another count are ignored, because their shards divide
      *     the work differently
