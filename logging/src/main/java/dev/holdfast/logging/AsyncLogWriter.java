@@ -46,7 +46,7 @@ final class AsyncLogWriter {
 
     /**
      * Queues an event, and waits until it has been written, because the process may exit right afterwards. If that wait
-     * times out, later calls do not wait until the queue has drained.
+     * times out, later calls return without waiting. They wait again once the queue is empty.
      */
     void write(LogEvent event) {
         QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));

@@ -13,7 +13,7 @@ import org.slf4j.event.Level;
  * {@code HOLDFAST_LOG_LEVEL} sets the level of all loggers (default INFO), and can override it for single loggers, as
  * in {@code INFO,io.javaoperatorsdk=DEBUG}.
  *
- * @param levels the levels by logger name; the empty name has the default level
+ * @param levels the levels by logger name; the entry for the empty name is the default level
  * @param warnings one warning message for each invalid setting
  */
 record LogSettings(boolean isTextFormat, Map<String, Level> levels, List<String> warnings) {
