@@ -19,8 +19,8 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enforces the {@link ConnectionLimits} of one HTTP server. It never closes a busy connection. Set it as the server's
- * connection handler, and use it on the server's event loop only.
+ * Enforces the {@link ConnectionLimits} of one HTTP server. It never closes a connection whose request is being
+ * processed. Set it as the server's connection handler, and use it on the server's event loop only.
  *
  * @param <C> the server's connection type
  */
@@ -41,7 +41,10 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     /** The open connections, least recently used first. */
     private final Map<HttpConnection, C> openConnections = new LinkedHashMap<>(16, 0.75f, true);
 
-    /** The buffered bytes of each connection that has any, in the order in which they began buffering. */
+    /**
+     * The number of buffered bytes per connection. The connection that began buffering first comes first, and
+     * connections without buffered bytes are absent.
+     */
     private final SequencedMap<C, Long> bufferedBytesByConnection = new LinkedHashMap<>();
 
     private long totalBufferedBytes;
@@ -59,10 +62,11 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     public static HttpServerOptions serverOptions() {
         return new HttpServerOptions()
                 .setHandle100ContinueAutomatically(true)
-                // Disable HTTP/2: one connection could carry many requests, and would be counted only after its first
-                // bytes.
+                // Disable HTTP/2, because it would bypass the limits. One connection could carry many concurrent
+                // requests, and it would be counted only after it has sent its first bytes.
                 .setHttp2ClearTextEnabled(false)
-                // The server has no WebSockets, but every request would pass through their compression handlers.
+                // Disable WebSocket compression. The server has no WebSockets, but every request would still pass
+                // through the compression handlers.
                 .setPerFrameWebSocketCompressionSupported(false)
                 .setPerMessageWebSocketCompressionSupported(false);
     }
@@ -71,14 +75,14 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     protected abstract C accept(HttpConnection http);
 
     /**
-     * Closes one of the candidates, because the connection limit is exceeded. None of them is busy, and the least
-     * recently used one comes first.
+     * Closes one of the candidates, because the connection limit is exceeded. No candidate has a request that is being
+     * processed. The least recently used one comes first.
      */
     protected abstract void evictConnection(List<C> candidates);
 
     /**
      * Frees the buffered bytes of one of the candidates, because the memory limit is exceeded, and returns that
-     * candidate. The one that has been buffering for longest comes first.
+     * candidate. The candidates are ordered by when they began buffering, oldest first.
      */
     protected abstract C evictBufferedBytes(SequencedCollection<C> candidates);
 
@@ -151,7 +155,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     private void enforceMemoryLimit() {
         // Recount first, because no event reports that a client has read part of its responses.
         List.copyOf(bufferedBytesByConnection.keySet()).forEach(this::updateBufferedBytes);
-        // Never evict the last connection, so that a response of any size can be delivered.
+        // Never evict the only connection that still buffers, so that a response above the limit can be delivered.
         while (totalBufferedBytes > limits.maxBufferedBytes() && bufferedBytesByConnection.size() > 1) {
             updateBufferedBytes(evictBufferedBytes(bufferedBytesByConnection.sequencedKeySet()));
         }

@@ -27,10 +27,16 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     private static final int MAX_READS_PER_WAKEUP = 16;
 
-    /** The number of the limiter's idle checks since the last response. */
+    /**
+     * How many periodic checks have found this connection idle since its last response. The limiter measures the idle
+     * timeout by this count.
+     */
     int idleCheckCount;
 
-    /** The number of the limiter's request timeout checks that have found the connection in its current phase. */
+    /**
+     * How many periodic checks have counted towards the request timeout since {@link #beginPhase}. The limiter closes
+     * the connection when the count gets too high.
+     */
     int requestTimeoutCheckCount;
 
     private final HttpConnection http;
@@ -50,12 +56,13 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     /**
      * The limits with which a server reads and decodes requests. Sizes are in bytes.
      *
-     * @param readBufferBytes the buffer size of one read. An incomplete line or TLS record retains that whole buffer
+     * @param readBufferBytes the buffer size of one read. The whole buffer stays in memory while it contains an
+     *     incomplete line or TLS record
      * @param maxRequestLineBytes the maximum size of the request line
      * @param maxHeaderBytes the maximum size of all headers together
      * @param maxHeaderCount the maximum number of headers
-     * @param allowsPipelining whether a request that arrives before the previous response waits in the kernel's buffer.
-     *     Otherwise the connection is closed after that response
+     * @param allowsPipelining whether a client may send a request before it has the previous response. If true, that
+     *     request waits until the response is written. If false, the connection is closed after the response
      */
     public record DecoderLimits(
             int readBufferBytes,
@@ -84,7 +91,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     public abstract long bufferedBytes();
 
     /**
-     * Whether a response is outstanding, so that further input must not be decoded until {@link #onResponseWritten} is called.
+     * Whether the current request still awaits its response. If so, no further input is decoded until
+     * {@link #onResponseWritten} is called.
      */
     protected abstract boolean awaitsResponse();
 
@@ -121,8 +129,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /**
-     * The number of response bytes that are queued because the client has not read them, excluding the kernel's
-     * buffers.
+     * The number of response bytes that are queued in this process, because the client has not read them. Bytes in the
+     * kernel's socket buffers are not included.
      */
     protected final long unreadResponseBytes() {
         ChannelOutboundBuffer written = channel.unsafe().outboundBuffer();
@@ -137,7 +145,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         return now - phaseStartNanos;
     }
 
-    /** Starts a new phase, which restarts the request timeout. */
+    /**
+     * Restarts the request timeout, because the connection enters a new phase, such as receiving a request or waiting
+     * for its response.
+     */
     protected final void beginPhase() {
         phaseStartNanos = System.nanoTime();
         requestTimeoutCheckCount = 0;
@@ -186,8 +197,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /**
-     * Marks the connection as closed, and frees any incomplete request immediately. Netty would retain a closed
-     * connection until it has read from all others.
+     * Marks the connection as closed, and frees any incomplete request immediately. Otherwise that memory would stay in
+     * use until Netty has finished reading from all other connections.
      */
     private void markClosed() {
         isClosed = true;
@@ -213,7 +224,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
             decodeRequest(context, bytes, messages);
         } else if (decoderLimits.allowsPipelining()) {
             isDecodingPaused = true;
-            // Keep reading until one buffer is full, because only a read reveals that the client has disconnected.
+            // Although decoding is paused, keep reading until one buffer is full. Only a read reveals that the client
+            // has disconnected.
             channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readBufferBytes());
         } else {
             acceptsRequests = false;
