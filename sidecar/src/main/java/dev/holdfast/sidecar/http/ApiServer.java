@@ -40,7 +40,7 @@ public final class ApiServer {
     private static final String OPENAPI_RESOURCE = "openapi.yaml";
 
     /**
-     * The paths that are served even if the pod takes no locks. They include two Dapr paths, because Dapr's SDKs block
+     * The paths that are served even if the pod uses no locks. They include two Dapr paths, because Dapr's SDKs block
      * the application's startup until these respond.
      */
     private static final Set<String> LOCK_INDEPENDENT_PATHS =
@@ -53,13 +53,14 @@ public final class ApiServer {
     private volatile HostHeaderPolicy hostCheck = HostHeaderPolicy.POD;
 
     /**
-     * The settings and callbacks that worker tracking needs from the rest of the sidecar.
+     * The settings and callbacks for tracking workers, which are the loops in the application that poll a lock and do
+     * its work.
      *
      * @param leaderLockKind what happens to the term of a Leader lock when its worker is gone
      * @param histories the worker history that a previous sidecar process of this pod has saved, by lock name
      * @param isCpuStarved whether the sidecar is currently starved of CPU
      * @param unhealthyReason returns why the {@code appHealth} check of the named lock fails; empty if it does not
-     * @param onReport called on the event loop with the lock name and each changed report
+     * @param onReport called on the event loop with the lock name, whenever the state of that lock's workers changes
      */
     public record WorkerSettings(
             WorkerCoordinator.LockKind leaderLockKind,
@@ -72,8 +73,9 @@ public final class ApiServer {
     }
 
     /**
-     * Creates a server that does not listen yet. Create it before the elections start, so that it misses no events, and
-     * after saved leases are resumed, so that it recognizes their callers. Call {@link #listen} on the same thread.
+     * Creates a server that does not listen yet. Create it before the elections start, so that it misses no events.
+     * Create it after the leases of a previous sidecar process are resumed, so that it knows their request ids and Dapr
+     * owners. Call {@link #listen} on the same thread.
      *
      * @param pod this pod's name
      */
@@ -149,7 +151,7 @@ public final class ApiServer {
     }
 
     /**
-     * Creates the server for a pod that takes no locks. It rejects lock requests with status 503 and the given reason.
+     * Creates the server for a pod that uses no locks. It rejects lock requests with status 503 and the given reason.
      * Clients already handle that status for a lost quorum, so the application keeps running.
      */
     public static ApiServer withoutLocks(Vertx vertx, String pod, KeyLeaseRegistry keyLeaseRegistry, String reason) {
@@ -185,9 +187,10 @@ public final class ApiServer {
     }
 
     /**
-     * Runs an action once the application is known to watch a Leader lock, so that it would notice losing it. That is
-     * immediately if the application has an event stream or a long poll open, and otherwise at its next request for the
-     * lock. A new action replaces a pending one. The action may run on any thread, and must not block.
+     * Runs an action once the application is known to watch a Leader lock, so that it would notice losing it. If the
+     * application has an event stream or a long poll open, the action runs immediately. Otherwise it runs at the
+     * application's next request for the lock. A new action replaces a pending one. The action may run on any thread,
+     * and must not block.
      */
     public void runWhenApplicationWatches(String lock, Runnable action) {
         Optional.ofNullable(locks.leaders().get(lock))

@@ -8,8 +8,8 @@ import java.util.Set;
  * One worker's poll within a request that batches the polls of a client process.
  *
  * @param fencingTokens the fencing tokens of the terms under which the worker is still working
- * @param hasWorkerExited whether the worker has exited after finishing all its work. A worker with a dedicated connection
- *     signals the same by closing it
+ * @param hasWorkerExited whether the worker has exited after finishing all its work. A worker that has its own event
+ *     stream signals this by closing that stream instead
  */
 record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean hasWorkerExited) {
 

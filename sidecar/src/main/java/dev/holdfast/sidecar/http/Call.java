@@ -35,13 +35,14 @@ final class Call {
     static final int MAX_BODY_BYTES = 4096;
 
     /**
-     * The size limit of a body that lists keys or polls. It fits the longest allowed list of keys even if every
-     * character is escaped, and the polls for all locks of a pod.
+     * The size limit of a body that lists keys or polls. It fits the longest allowed list of keys, even if every
+     * character is escaped. It also fits one poll for each lock of a pod.
      */
     static final int MAX_BATCH_BODY_BYTES = 32 * 1024;
 
     /**
-     * The accepted media types of a request body: JSON, and the defaults of clients such as curl when no type is set.
+     * The accepted media types of a request body: JSON, no type at all, and the form type that clients such as curl
+     * send by default.
      */
     private static final Set<String> ACCEPTED_MEDIA_TYPES =
             Set.of("", "application/json", "application/x-www-form-urlencoded");
@@ -116,16 +117,16 @@ final class Call {
     }
 
     /**
-     * Whether the request comes from holdfast-run. A header signals this, because older sidecars reject unknown body
-     * fields.
+     * Whether the request comes from holdfast-run, the wrapper that runs the application as its child process. A header
+     * signals this, because older sidecars reject unknown body fields.
      */
     boolean isFromSupervisor() {
         return isFromSupervisor;
     }
 
     /**
-     * Whether holdfast-run reports that its child process was killed with SIGKILL, so that requests of that process may
-     * still be in flight.
+     * Whether holdfast-run reports that its child process was killed with SIGKILL. Requests that the process sent to
+     * other systems may then still be in flight.
      */
     boolean wasChildKilled() {
         return wasChildKilled;
@@ -137,8 +138,8 @@ final class Call {
     }
 
     /**
-     * Whether this request cancels the client's earlier acquire request. An older sidecar ignores the header, and
-     * treats it as an acquire request that does not wait.
+     * Whether this request cancels the client's earlier acquire request. The header {@code Holdfast-Cancel} signals
+     * this. An older sidecar ignores it, and sees an acquire request that does not wait.
      */
     boolean isCancellation() {
         return isCancellation;
@@ -155,8 +156,8 @@ final class Call {
     }
 
     /**
-     * Parses and stores the worker headers. This must happen early, because all headers are cleared before the body
-     * arrives.
+     * Parses and stores the worker headers. Call it before reading the body, because {@link Routes} clears all headers
+     * by then to save memory.
      *
      * @throws BadRequestException if a worker header is invalid
      */
@@ -251,7 +252,8 @@ final class Call {
 
     /**
      * Reads the request body, and then runs {@code next}. It rejects a body that is too large, or whose media type is
-     * not in {@link #ACCEPTED_MEDIA_TYPES}. The fields of such a type would be ignored, and the request would run with defaults.
+     * not in {@link #ACCEPTED_MEDIA_TYPES}. Otherwise the fields of such a body would be ignored, and the request would
+     * run with defaults.
      */
     void readBody(int maxBytes, Runnable next) {
         String type = mediaType(request.getHeader(HttpHeaders.CONTENT_TYPE));

@@ -7,8 +7,9 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /**
- * A 128-bit hash of a lock name, a key, and a request id or Dapr owner name, which together may take kilobytes. It is
- * stored with saved leases, which another sidecar version may resume, so the computation must not change.
+ * Identifies the caller that acquired a key, as a 128-bit hash of the lock name, the key, and the request id or Dapr
+ * owner name. Those values themselves may take kilobytes. The computation must not change, because the hash is saved
+ * with the lease, and another sidecar version may resume that lease.
  */
 record CallerDigest(long highBits, long lowBits) {
 

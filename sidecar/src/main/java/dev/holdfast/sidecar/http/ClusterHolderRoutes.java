@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves {@code /v1/locks/:lock/here}, which reports whether a pod of this cluster holds a lock. It is meant for cron
- * jobs and load balancers. The response grants no validity, so it never delays a hand-over.
+ * jobs and load balancers. The response does not guarantee that the lock stays held, so a hand-over never has to wait
+ * because of it.
  */
 final class ClusterHolderRoutes {
 
@@ -103,12 +104,13 @@ final class ClusterHolderRoutes {
         if (found instanceof Inspection.Unknown) {
             return Optional.empty();
         }
-        // This pod is not the leader, so a Redis entry with its own name is stale.
+        // This pod is not the leader, so if Redis names this pod as the holder, that value is stale.
         if (found instanceof Inspection.HeldBy(var holder) && !holder.pod().equals(election.holder())) {
             return Optional.of(holder);
         }
-        // An inspection reads only the first slot. For the others, use the election's view of all slots. The successful
-        // inspection shows that there is a quorum.
+        // A lock with several holders has several slots, but the inspection reads only the first. For the others, use
+        // the holder that the election last saw in any slot. That is recent enough, because the inspection has just
+        // reached a quorum.
         return election.holders() > 1 && election.leadership() instanceof Leadership.Following(var ofAnySlot)
                 ? ofAnySlot.filter(holder -> !holder.pod().equals(election.holder()))
                 : Optional.empty();

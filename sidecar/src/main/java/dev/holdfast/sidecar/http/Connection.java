@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /** A client connection to the sidecar, and the call that is in flight on it. Use it on the server's event loop only. */
 final class Connection extends LimitedConnection {
 
-    /** The size limit of the request line, and separately of all headers together. */
+    /** The size limit of all headers together. The request line has a separate limit of the same size. */
     static final int MAX_HEADER_BYTES = 4096;
 
     /** The size of the buffer for one socket read. It fits a typical request. */
@@ -70,8 +70,8 @@ final class Connection extends LimitedConnection {
     }
 
     /**
-     * Estimates the bytes that this connection buffers. Returns zero while it is busy, because the limits on calls and
-     * streams apply instead.
+     * Estimates the bytes that this connection buffers. Returns zero while a request is being processed, because the
+     * limits on long polls and event streams then restrict the memory use.
      */
     @Override
     public long bufferedBytes() {

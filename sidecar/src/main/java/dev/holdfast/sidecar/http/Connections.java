@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Limits the connections of one sidecar server, and its number of long polls and event streams. At a limit it closes
  * the oldest connection that is idle or has an incomplete request, so that no client can lock others out. If all other
- * connections are busy, it closes the new one. Use it on the server's event loop only.
+ * connections have a request in progress, it closes the new one. Use it on the server's event loop only.
  */
 final class Connections extends ConnectionLimiter<Connection> {
 
@@ -117,7 +117,7 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     /**
-     * The limits of one sidecar server. {@link ConnectionLimits} describes the other components.
+     * The limits of one sidecar server. {@link ConnectionLimits} describes the parameters that are not listed here.
      *
      * @param maxWaitingCalls the maximum number of concurrent long polls and event streams
      */
@@ -129,8 +129,9 @@ final class Connections extends ConnectionLimiter<Connection> {
             Duration requestTimeout) {
 
         /**
-         * The default idle timeout. It is longer than most clients keep idle connections, so that a request rarely
-         * races with the sidecar's close. Java 17's client keeps them for 20 minutes, and has to retry in that case.
+         * The default idle timeout. Most clients close an idle connection sooner, so they rarely send a request just as
+         * the sidecar closes it. Java 17's HTTP client keeps idle connections for 20 minutes, and must retry when that
+         * race occurs.
          */
         static final Duration DEFAULT_IDLE_TIMEOUT = Duration.ofMinutes(2);
 

@@ -113,8 +113,8 @@ final class DaprRoutes {
     }
 
     /**
-     * Warns once per lock that has several holders. Dapr's API guarantees a single owner, and its response has no field
-     * for a slot.
+     * Logs a warning, once per lock, if the lock allows several holders per key. Dapr's API guarantees a single owner,
+     * and its response cannot say which of the slots was acquired.
      */
     private void warnOfSeveralHolders(KeyLease lease) {
         if (lease.slot().isPresent() && locksWarnedOfSeveralHolders.add(lease.lock())) {

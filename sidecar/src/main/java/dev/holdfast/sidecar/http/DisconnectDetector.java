@@ -53,8 +53,8 @@ final class DisconnectDetector extends ChannelDuplexHandler {
     }
 
     /**
-     * Records a close that the sidecar initiates. Netty bypasses this method when it closes the channel at end of
-     * input.
+     * Records a close that the sidecar initiates. When the client closes the connection, Netty closes the channel
+     * without calling this method.
      */
     @Override
     public void close(ChannelHandlerContext context, ChannelPromise promise) {

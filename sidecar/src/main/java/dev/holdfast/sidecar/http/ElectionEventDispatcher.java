@@ -54,8 +54,8 @@ final class ElectionEventDispatcher {
     }
 
     /**
-     * Runs the action immediately if a call is listening, and otherwise at the application's next request for the lock.
-     * See {@link ApiServer#runWhenApplicationWatches}.
+     * Runs the action immediately if a long poll or event stream is open for this lock, and otherwise at the
+     * application's next request for the lock. See {@link ApiServer#runWhenApplicationWatches}.
      */
     void runWhenApplicationWatches(Runnable action) {
         pendingActionForNextRequest.set(action);

@@ -9,14 +9,16 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.random.RandomGenerator;
 
 /**
- * An {@link Environment} that defers the engine's tasks until the event loop has read all pending HTTP requests. The
- * resulting commands then go to each Redis node in one write, instead of waking it once per request. Thread-safe.
+ * An {@link Environment} that defers the tasks of the Redlock engine until the event loop has read all pending HTTP
+ * requests. The resulting commands then go to each Redis node in one write, instead of one write per HTTP request.
+ * Thread-safe.
  */
 public record EventLoopEnvironment(Environment delegate) implements Environment {
 
     /**
-     * Runs the engine's queued tasks, deferred if the caller is an event loop. Timers and Redis replies still run all
-     * queued tasks on their own threads, so no renewal waits for the event loop.
+     * Runs the Redlock engine's queued tasks. On an event loop, it defers them until the pending HTTP requests have
+     * been read. That delays no lease renewal, because timers and Redis replies also run all queued tasks, on their own
+     * threads.
      */
     @Override
     public void work(Runnable tasks) {

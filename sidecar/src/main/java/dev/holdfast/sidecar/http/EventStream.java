@@ -22,8 +22,8 @@ final class EventStream {
     static final Duration DEFAULT_STALL_TIMEOUT = Duration.ofSeconds(15);
 
     /**
-     * The interval of keep-alive comments. The API guarantees one every five seconds, and the margin allows for a busy
-     * host.
+     * The interval of keep-alive comments. The API guarantees one every five seconds, so this leaves one second for
+     * delays on a busy host.
      */
     private static final long KEEP_ALIVE_INTERVAL_MILLIS = Duration.ofSeconds(4).toMillis();
 
@@ -61,8 +61,8 @@ final class EventStream {
         /**
          * Returns the current state.
          *
-         * @param willBeSent whether the state will be sent to the client. Only then may it grant validity, because a
-         *     hand-over waits until all granted validity has expired
+         * @param willBeSent whether the state will be sent to the client. Only then may this method guarantee the
+         *     client more time with the lock ({@code validForMs}), because a hand-over must wait for that time
          */
         State state(boolean willBeSent);
 
@@ -75,8 +75,9 @@ final class EventStream {
         Optional<String> eventName(@Nullable State before, State current);
 
         /**
-         * Whether the stream needs a periodic keep-alive comment and state check. It does if the client treats silence
-         * as a failure, or if the state can change without a call of {@link #sendIfChanged}.
+         * Whether the stream needs a periodic keep-alive comment and state check. Return true if the client treats a
+         * silent stream as a failure. Also return true if the state can change without a call of
+         * {@link #sendIfChanged}.
          */
         default boolean needsKeepAlive() {
             return true;

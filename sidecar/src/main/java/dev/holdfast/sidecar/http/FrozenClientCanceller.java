@@ -12,19 +12,22 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Cancels the waiting acquire requests of a client process that has let a key expire. That process is probably frozen,
- * and each of its requests would block a key for another lease. A live client simply retries, so equal pids in two
- * containers do no harm. Thread-safe.
+ * so each key that it still acquired would stay blocked for a whole lease. A process in another container may have the
+ * same pid. Cancelling its requests does no harm, because a live client retries. Thread-safe.
  */
 final class FrozenClientCanceller {
 
     /**
-     * The wait settings of requests that are not tracked. Such a request fails as soon as another one gets the key, so
-     * they never acquire it one after the other.
+     * The wait timeouts that select a try-lock, whose requests never need to be cancelled. A try-lock fails as soon as
+     * another request gets the key, so a frozen process cannot acquire the key repeatedly through them.
      */
     private static final Set<Duration> NON_QUEUEING_WAITS =
             Set.of(Duration.ZERO, Contender.WHILE_VANISHED, Contender.WHILE_OVERDUE);
 
-    /** The acquire requests that are waiting. The pod's limit on keys limits the size of this set. */
+    /**
+     * The acquire requests that are waiting. The set cannot grow without limit, because a pod may hold or await only a
+     * limited number of keys.
+     */
     private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
 
     private record Waiter(String pid, Runnable cancel) {}

@@ -13,8 +13,8 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Serves the kubelet's probes and the metrics. The whole network can reach this port, so no request to it may harm a
- * healthy lease.
+ * Serves the kubelet's probes and the metrics. The whole network can reach this port, so a request to it must never
+ * make this pod lose a lease.
  */
 public final class HealthServer {
 
@@ -22,8 +22,8 @@ public final class HealthServer {
     private static final int MAX_CONNECTIONS = 500;
 
     /**
-     * The maximum number of concurrent long polls. The kubelet sends one startup probe at a time, so this limit is for
-     * other clients: each waiting request occupies a connection.
+     * The maximum number of startup probe requests that are held open at once. The kubelet sends only one at a time.
+     * The limit keeps other clients from occupying all connections.
      */
     private static final int MAX_WAITING_CALLS = 10;
 
@@ -50,8 +50,8 @@ public final class HealthServer {
                 locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_CALLS, MAX_BUFFERED_BYTES));
-        // Unreachable Redis nodes never fail a probe for long, because they are no reason to restart the sidecar or to
-        // block a rollout.
+        // The probes do not check whether Redis is reachable, apart from a limited wait at startup. A Redis outage is
+        // no reason to restart the sidecar or to block a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
                 .disableKeepAlive()
                 .get(ProbePaths.LIVE, call -> respondToProbe(call, livenessFailureReason.get()))
@@ -133,7 +133,8 @@ public final class HealthServer {
 
     /**
      * Serves the sidecar's {@code preStop} hook, and runs the listener for each request to it. Anyone on the network
-     * can send that request, so the listener must not trust it. Call it before {@link #listen}.
+     * can send that request, so the listener must not take it as proof that the pod is terminating. Call it before
+     * {@link #listen}.
      */
     public HealthServer onPreStopHook(Runnable observer) {
         routes.get(ProbePaths.ENDING, call -> {
@@ -144,7 +145,7 @@ public final class HealthServer {
     }
 
     /**
-     * Exposes the API server's {@code /here} route on the health port, so that load balancers can check whether this
+     * Exposes the route {@code /v1/locks/:lock/here} on the health port, so that load balancers can check whether this
      * cluster holds a lock. Call it before {@link #listen}.
      */
     public HealthServer exposeClusterHolderRoute(ApiServer api) {

@@ -28,7 +28,10 @@ final class IdempotencyCache {
 
     private static final Pattern REQUEST_ID_PATTERN = Pattern.compile("[A-Za-z0-9_-]{1,64}");
 
-    /** The requests that are waiting or hold a lease. The pod's limit on keys limits the size of this map. */
+    /**
+     * The requests that are waiting or hold a lease. The map cannot grow without limit, because a pod may hold or await
+     * only a limited number of keys.
+     */
     private final Map<CallerDigest, CachedRequest> activeRequests = new HashMap<>();
 
     /** The requests that were cancelled or whose leases have ended, oldest first. */
@@ -44,8 +47,8 @@ final class IdempotencyCache {
     }
 
     /**
-     * Returns the cache key of a request for several lock keys. It never equals that of a single-key request, because
-     * it uses a plus sign, which request ids cannot contain.
+     * Returns the cache key of a request for several lock keys. It never equals the cache key of a single-key request,
+     * because the lock keys are appended to the request id with plus signs. A request id cannot contain those.
      */
     static CallerDigest cacheKey(String lock, List<Key> keys, String text) {
         String all = keys.stream()
@@ -133,7 +136,8 @@ final class IdempotencyCache {
     /**
      * A remembered acquire request.
      *
-     * @param outcome null once the lease has ended, because keeping the lease would take much more memory
+     * @param outcome the pending or completed result of the request. It is null once the lease has ended, so that the
+     *     cache does not keep the lease object in memory
      */
     record CachedRequest(AcquireOptions terms, @Nullable CompletableFuture<Outcome> outcome) {}
 

@@ -22,8 +22,9 @@ final class InspectionCoalescer {
     }
 
     /**
-     * Joins or starts an inspection, and passes its result to the action on the call's event loop, unless the call has
-     * completed by then. Call it on that event loop.
+     * Reads the lock's holder from Redis, or shares a read that is already in flight, and passes the result to the
+     * action. The action is skipped if the call has completed by then. Call it on the call's event loop, where the
+     * action runs too.
      */
     void whenInspected(Call call, Consumer<Inspection> action) {
         boolean isFirst = addWaiter(call, action);

@@ -13,8 +13,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Emulates the HTTP API of the leader-elector sidecars. It reports which pod holds this pod's first Leader lock, and
- * when these routes first reported that holder.
+ * Emulates the HTTP API of the third-party leader-elector sidecars, for applications that were written for them. A
+ * response names the holder of this pod's first Leader lock, and the time when these routes first reported that holder.
  */
 final class LeaderElectorRoutes {
 

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** A Leader lock as the routes use it: its election, its event dispatcher, its workers and its health check. */
+/** Bundles what the HTTP routes need for one Leader lock: its election, event dispatcher, workers and health check. */
 record LeaderLock(
         Election election,
         ElectionEventDispatcher events,
@@ -17,8 +17,8 @@ record LeaderLock(
         Supplier<Optional<String>> unhealthyReason) {
 
     /**
-     * Returns the leadership state for a request without a worker id, and grants validity if this pod leads. Call it on
-     * the event loop.
+     * Returns the leadership state for a request without a worker id. If this pod leads, a hand-over then waits until
+     * the returned validity has expired. Call it on the event loop.
      */
     Leadership grantValidity() {
         return workers.grantAnonymousValidity(election);
@@ -40,7 +40,8 @@ record LeaderLock(
      * Ends the term with this fencing token, because the application has stopped its work.
      *
      * @param worker the worker id; empty if the request has none
-     * @param wasKilled whether the work was killed with SIGKILL, so that its requests may still be in flight
+     * @param wasKilled whether the work was killed with SIGKILL. Its requests to other systems may then still be in
+     *     flight
      * @param standDown how long this pod does not campaign afterwards; empty for the election's default
      * @return completes with false if the caller does not hold that term
      */
@@ -56,8 +57,8 @@ record LeaderLock(
     }
 
     /**
-     * Whether the lock counts as held for a request without a worker id. During a hand-over, it does only while such a
-     * request can still get validity, and not while the hand-over merely waits for a worker.
+     * Whether the lock counts as held for a request without a worker id. During a hand-over, this is true only while
+     * such a request can still get validity. It is false while the hand-over merely waits for a worker to finish.
      */
     boolean isHeld() {
         return election.leadership() instanceof Leadership.Leading leading

@@ -78,8 +78,8 @@ final class LeaderRoutes {
     }
 
     /**
-     * Wraps a Leader lock handler so that the route also serves Mutex locks. Those get their general state, which
-     * grants no validity.
+     * Wraps a Leader lock handler so that the route also serves Mutex locks. For a Mutex lock, the action is skipped,
+     * and the response shows the state of the lock as a whole.
      */
     private Consumer<Call> withMutexOrLeaderLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
@@ -103,8 +103,8 @@ final class LeaderRoutes {
     }
 
     /**
-     * Reports whether a standby that could do the work is waiting, which means one with a better priority than idle. A
-     * pod whose workers are gone, or whose application has never requested the lock, does not count.
+     * Responds with whether a standby is waiting that could take over the work. A standby with the priority
+     * {@code IDLE} or worse does not count: its workers are gone, or its application has never requested the lock.
      */
     private static void handleStandby(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
@@ -115,8 +115,8 @@ final class LeaderRoutes {
 
     /**
      * Responds with the lock's current state. With {@code ?until=held}, it first waits until this pod holds the lock or
-     * the timeout expires. A worker's request never waits, because the worker might be frozen by the time of the
-     * response.
+     * the timeout expires. A request with a worker id never waits, because the worker might freeze meanwhile, and would
+     * then be given a term that it cannot use.
      */
     private static void handleState(Call call, LeaderLock lock) {
         Election election = recordSupervisorAndGetElection(call, lock);
@@ -137,9 +137,9 @@ final class LeaderRoutes {
             Tick requestedAt = election.now();
             ElectionEventDispatcher.longPoll(
                     call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
-                        // Measure the wait before granting validity. The client adds the two, so a process pause
-                        // between the
-                        // two readings must not be counted.
+                        // Measure the wait before computing the validity. The client adds both to its request time to
+                        // get its deadline. In the opposite order, a process pause between the two steps would make
+                        // that deadline too late.
                         long waitedNanos = election.now().leastSince(requestedAt);
                         call.respond(
                                 200, LockState.renderAndGrantValidity(lock).put("waitedMs", waitedNanos / 1_000_000));
@@ -148,7 +148,8 @@ final class LeaderRoutes {
     }
 
     /**
-     * Returns the lock's election, after recording that holdfast-run supervises the application if the request says so.
+     * Returns the lock's election. If the request comes from holdfast-run, it first records that holdfast-run
+     * supervises the application, and whether the application's last start failed.
      */
     private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
@@ -223,8 +224,8 @@ final class LeaderRoutes {
     private static void handleEvents(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         if (call.worker().isPresent()) {
-            // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
-            // until the application watches the lock.
+            // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
+            // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
             lock.events().listen(call, () -> {});
             lock.workers().serveDedicatedStream(call, call.worker().get().id());
         } else if (call.tryStartWaiting()) {
@@ -237,8 +238,9 @@ final class LeaderRoutes {
 
     /**
      * Produces the server-sent events of a Leader lock. Each event is named after the latest state change, and changes
-     * that have already been reverted are skipped. After an event with {@code handleHeld}, only a slow client can miss the
-     * {@code lost} event, because the election waits until it has been written.
+     * that have already been reverted are skipped. A client that was told that it holds the lock also gets the
+     * {@code lost} event, because the election waits until that event has been written. Only a client that reads too
+     * slowly can miss it.
      */
     private record LeaderEventSource(LeaderLock lock) implements EventStream.Source {
 

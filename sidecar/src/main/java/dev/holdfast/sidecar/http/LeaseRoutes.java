@@ -52,8 +52,8 @@ final class LeaseRoutes {
     }
 
     /**
-     * Lists the keys that this pod holds. It grants no validity, so it never delays a hand-over. Lease ids are omitted,
-     * because anyone who knows an id can release that lease.
+     * Lists the keys that this pod holds. The response does not guarantee that they stay held, so a hand-over never has
+     * to wait because of it. Lease ids are omitted, because anyone who knows an id can release that lease.
      */
     private void handleList(Call call) {
         Optional<String> lock = RequestParams.parseQuery(call, "lock").optionalString("lock");
@@ -108,8 +108,8 @@ final class LeaseRoutes {
     }
 
     /**
-     * Releases a lease, and responds once a quorum of Redis nodes has confirmed the release or cannot do so. After
-     * that, another holder can acquire the key, unless {@code keepFor} blocks it.
+     * Releases a lease. It responds when a quorum of Redis nodes has confirmed the release, or when that has failed.
+     * With {@code keepFor}, the key stays unavailable to other holders for that duration.
      */
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.whenReady(
@@ -176,8 +176,8 @@ final class LeaseRoutes {
     }
 
     /**
-     * Adds {@code maxHoldMs} to the response for a single key, so that a client that reacquires the key can enforce the
-     * same limit.
+     * Adds {@code maxHoldMs}, the longest time for which the key may be held, to the response for a single key. A
+     * client that reacquires the key can then enforce the same limit.
      */
     static JsonObject addMaxHold(JsonObject json, Grant lease) {
         if (lease instanceof KeyLease key) {

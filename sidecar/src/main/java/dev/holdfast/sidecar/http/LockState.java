@@ -20,7 +20,9 @@ final class LockState {
 
     private static final Clock WALL_CLOCK = Clock.systemUTC();
 
-    /** The clock skew that is tolerated between the hosts of a cluster. */
+    /**
+     * How far a holder's acquisition time may lie in the future and still be shown, because the clocks of hosts differ.
+     */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(1);
 
     private LockState() {}
@@ -36,8 +38,8 @@ final class LockState {
     /**
      * Renders a Leader lock with the given leadership state.
      *
-     * @param leadership from {@link Election#promise} if the application will rely on this state, and otherwise from
-     *     {@link Election#leadership}
+     * @param leadership the state to render. If the application will rely on it, get it from {@link Election#promise},
+     *     which makes a hand-over wait. Otherwise get it from {@link Election#leadership}
      */
     static JsonObject render(Election election, Leadership leadership) {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("mode", "Leader");
@@ -113,9 +115,9 @@ final class LockState {
     }
 
     /**
-     * Renders a holder. The acquisition time {@code since} is derived from the fencing token, which is usually the wall
-     * time in microseconds, and is precise enough for display. After a host with a fast clock has acquired the lock,
-     * later tokens are ahead of the wall time. If a token is a minute or more ahead, {@code since} is null.
+     * Renders a holder as JSON. Its acquisition time {@code since} is derived from the fencing token, which is usually
+     * the wall time in microseconds. Tokens can run ahead of the wall time after a host with a fast clock has held the
+     * lock. So {@code since} is null if the token is a minute or more ahead.
      */
     static JsonObject holderJson(Holder holder, boolean isMultiCluster) {
         Instant since = Instant.EPOCH.plus(holder.token(), ChronoUnit.MICROS);

@@ -28,27 +28,27 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects the {@link WorkerCoordinator} state machine of one lock to the lock's elections, to HTTP requests and to a timer. Use
- * it on the event loop only.
+ * Tracks the application's workers for one lock. It connects the {@link WorkerCoordinator} state machine to the lock's
+ * elections, to HTTP requests and to a timer. Use it on the event loop only.
  */
 final class LockWorkers implements WorkerHost {
 
     /**
-     * An effectively infinite stall timeout for a worker's event stream. The connection of a frozen worker must stay
-     * open, because only its closing shows that the worker has been killed.
+     * An effectively infinite timeout for a worker that has stopped reading its event stream. The sidecar must not
+     * close the connection of a frozen worker, because it would then never learn when that worker is killed.
      */
     static final Duration NO_STALL_TIMEOUT = Duration.ofDays(3650);
 
     /**
-     * The maximum stand-down after a worker resigns while other workers of this pod want the lock. Other pods still get
-     * this head start, because this pod's other workers may be about to exit too.
+     * How long this pod stops campaigning, at most, when one worker resigns while another of its workers wants the
+     * lock. The delay lets other pods go first, because this pod's remaining workers may be about to exit too.
      */
     private static final Duration OTHER_PODS_HEAD_START = Duration.ofMillis(500);
 
     /**
-     * For this many standby checks, one per second, a CPU-starved pod hands over only to a pod that is not starved.
-     * Starvation makes workers look unresponsive, so two starved pods would otherwise pass their locks back and forth,
-     * which takes all their CPU.
+     * How many times a CPU-starved pod checks for a standby that is not starved, before it also hands over to a starved
+     * one. It checks once per second. Starvation makes workers look unresponsive, so two starved pods would otherwise
+     * pass their locks back and forth, which takes all their CPU.
      */
     private static final int MAX_STARVED_STANDBY_CHECKS = 30;
 
@@ -61,12 +61,12 @@ final class LockWorkers implements WorkerHost {
     private final long clockOriginNanos;
     private final WorkerCoordinator workerCoordinator;
 
-    /** The worker id for each event stream that a single worker has opened as its dedicated connection. */
+    /** The event streams that each belong to a single worker, mapped to that worker's id. */
     private final Map<EventStream, String> workerIdsByStream = new HashMap<>();
 
     /**
-     * The callbacks that ask a worker to poll, one for each worker that uses the shared {@link ProcessStream} of its
-     * process.
+     * The callbacks that ask a worker to poll. There is one for each worker that shares the {@link ProcessStream} of
+     * its process.
      */
     private final Set<Runnable> wakeCallbacks = new HashSet<>();
 
@@ -77,7 +77,8 @@ final class LockWorkers implements WorkerHost {
     private long updateDeadlineNanos = Long.MAX_VALUE;
 
     /**
-     * Creates the adapter. Call it after saved terms are resumed, on the thread that starts the server.
+     * Creates the worker tracking for one lock. Call it after the terms of a previous sidecar process are resumed, on
+     * the thread that starts the server.
      *
      * @param shards empty for a Leader lock
      */
@@ -101,14 +102,14 @@ final class LockWorkers implements WorkerHost {
         runLater(workerCoordinator::update);
     }
 
-    /** Creates the adapter for a Leader lock. Call it before the election starts. */
+    /** Creates the worker tracking for a Leader lock. Call it before the election starts. */
     static LockWorkers of(Context context, Election election, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, () -> List.of(election), Optional.empty(), settings);
         workers.observeElection(election);
         return workers;
     }
 
-    /** Creates the adapter for a Shards lock. Call it before the shards start. */
+    /** Creates the worker tracking for a Shards lock. Call it before the shards start. */
     static LockWorkers of(Context context, Shards shards, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, shards::elections, Optional.of(shards), settings);
         shards.forEachElection((election, _) -> workers.observeElection(election));
@@ -149,8 +150,8 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Records a request without a worker id as demand for this Leader lock, until the call completes. Does nothing for
-     * a worker's request.
+     * Counts a request without a worker id as a sign that the application wants this Leader lock, until the call
+     * completes. Does nothing for a worker's request.
      */
     void recordAnonymousRequest(Call call) {
         if (call.worker().isEmpty()) {
@@ -159,8 +160,9 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Returns the leadership state for a request without a worker id, and grants validity. If a worker has the term,
-     * the validity may be capped, so that a health check cannot keep the lock for a frozen worker.
+     * Returns the leadership state for a request without a worker id, and grants validity. If the term is assigned to a
+     * worker, the validity may be capped. Otherwise repeated requests, such as health checks, could keep the lock in
+     * this pod while that worker is frozen.
      */
     Leadership grantAnonymousValidity(Election election) {
         return election.term()
@@ -170,8 +172,9 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Returns the leadership state as one worker sees it, given that worker's validity for each term. If this pod leads
-     * but the worker has no validity for the term, the worker is shown as a standby, with its own pod as the holder.
+     * Returns the leadership state as one worker sees it, given that worker's validity for each term. Only a worker
+     * with validity for the current term is shown as the leader. The other workers of a leading pod are shown as
+     * standbys, with their own pod as the holder.
      */
     static Leadership leadershipForWorker(Election election, Map<ActiveTerm, Duration> validity) {
         Leadership current = election.leadership();
@@ -224,8 +227,8 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Returns how long this pod does not campaign after the caller resigns. The requested time is capped if other
-     * workers of this pod want the lock, so that they are not locked out.
+     * Returns how long this pod does not campaign after the caller resigns. If other workers of this pod want the lock,
+     * the requested time is capped, because they would have to wait too.
      */
     Optional<Duration> standDown(Call call, Optional<Duration> requested) {
         boolean othersWait = call.worker()
@@ -389,7 +392,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Whether this pod has resigned from a Shards lock, so that it has left the roster and a poll cannot rejoin it yet.
+     * Whether this pod has resigned from a Shards lock, and may not rejoin yet. Until then, its polls get it no shards.
      */
     boolean hasResigned() {
         return shards.flatMap(Shards::obstacle).equals(Optional.of(Shards.Obstacle.RESIGNED));

@@ -76,7 +76,8 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
     }
 
     /**
-     * Returns a route handler that runs {@code action} if the path names a Shards lock, and {@code otherwise} if not.
+     * Returns a route handler that runs {@code action} if the path names a Shards lock. For any other lock, it runs the
+     * handler {@code otherwise}.
      */
     Consumer<Call> withShardsOrElse(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
         return call -> {

@@ -162,7 +162,7 @@ final class MutexRoutes {
 
     /**
      * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
-     * cancelled, because the original request, or its disconnect, may reach the sidecar after the cancellation.
+     * cancelled, because the cancellation may overtake the original request, or the close of that request's connection.
      */
     private void handleCancel(Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> id) {
         CallerDigest known = id.orElseThrow(
@@ -270,8 +270,8 @@ final class MutexRoutes {
     }
 
     private static void respondWithLease(Call call, int status, Grant lease, Mutex mutex, Tick requestedAt) {
-        // Measure the wait before granting validity. The client adds the two, so a process pause between the two
-        // readings must not be counted.
+        // Measure the wait before computing the validity. The client adds both to its request time to get its deadline.
+        // In the opposite order, a process pause between the two steps would make that deadline too late.
         long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {

@@ -6,9 +6,10 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the intervals between an application's polls for shards, as an estimate of how long a round of work takes. An
- * application that never releases shards explicitly would leave a moving shard idle until its granted validity expires.
- * So it is notified of the move only shortly before that. Use it on the event loop only.
+ * Decides when to tell an application that one of its shards is moving to another pod. Some applications never release
+ * a shard explicitly, so the move must wait until the shard's validity expires. If they were told at once, nobody would
+ * work on the shard meanwhile. So they are told only shortly before the expiry. The intervals between their polls
+ * estimate how much notice they need. Use it on the event loop only.
  */
 final class PollIntervalTracker {
     private static final long MIN_NOTICE_NANOS = Duration.ofSeconds(1).toNanos();
@@ -28,16 +29,18 @@ final class PollIntervalTracker {
     }
 
     /**
-     * Records that the application can release shards early, because it sends {@code finished=true}, resigns, uses a
-     * worker id or streams events. From then on, it is notified of each move immediately.
+     * Records that the application can release a shard before its validity expires. It shows that by sending
+     * {@code finished=true}, resigning, using a worker id or streaming events. From then on, it is told immediately
+     * when a shard is moving to another pod.
      */
     void markReleasesShardsEarly() {
         releasesShardsEarly = true;
     }
 
     /**
-     * Whether a moving shard has enough validity left for another round of work: more than twice the longest recent
-     * poll interval, and more than one second. Always false for an application that releases shards early.
+     * Whether the application may do another round of work on a shard that is moving to another pod. The remaining
+     * validity must exceed both one second and twice the longest recent poll interval. Always false for an application
+     * that releases shards early.
      */
     boolean allowsAnotherRound(Duration validity) {
         long notice = Math.max(

@@ -8,16 +8,16 @@ import java.util.TreeSet;
 
 /**
  * Aligns the poll times of the workers in one client process, so that their polls can be batched into one request. It
- * only moves the polls of standbys, and only to an earlier time. A leader's polls stay timed to follow its lease
- * renewals, which the engine already batches.
+ * only moves the polls of standbys, and only to an earlier time. A leader's poll is not moved, because it is timed to
+ * come right after a lease renewal, and renewals are already batched.
  */
 final class PollSchedule {
 
     private static final String POLL_AFTER_FIELD = "pollAfterMs";
 
     /**
-     * The order in which polls are scheduled: leaders first, and then standbys by due time, so that later polls can
-     * join earlier ones.
+     * The order in which polls are scheduled: leaders first, and then standbys by due time, so that a later poll can be
+     * moved to the time of an earlier one.
      */
     private static final Comparator<JsonObject> SCHEDULING_ORDER = Comparator.comparing(
                     (JsonObject it) -> !isLeaderResponse(it))
@@ -26,8 +26,8 @@ final class PollSchedule {
     private final NavigableSet<Long> scheduledPollTimesMillis = new TreeSet<>();
 
     /**
-     * Rewrites {@code pollAfterMs} in the responses of one batch, so that standbys join polls that are already
-     * scheduled.
+     * Rewrites {@code pollAfterMs} in the responses of one batch, so that each standby polls together with an earlier
+     * poll that is already scheduled, if there is one.
      *
      * @param nowMillis the monotonic time in milliseconds
      */

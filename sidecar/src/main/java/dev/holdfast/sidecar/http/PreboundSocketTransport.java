@@ -47,8 +47,9 @@ public final class PreboundSocketTransport implements Transport {
     }
 
     /**
-     * Starts accepting connections on the socket that a server has just taken over. Call it each time a server has
-     * started listening. If Netty accepted earlier, Vert.x would not be ready, and would reset the queued connections.
+     * Starts accepting connections on the pre-bound socket of the server that was started last. Call it each time a
+     * server has started listening. If Netty accepted earlier, Vert.x would not be ready, and would reset the queued
+     * connections.
      */
     public void startAccepting() {
         PreboundChannel preboundChannel = lastPreboundChannel;

@@ -14,9 +14,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP routes through which the Leader lock workers of one client process share an event stream and batch their
- * polls. In a recently started sidecar, an HTTP request costs many times more than a poll within it. Each worker still
- * contributes its own poll, so a live worker cannot keep a frozen one's term alive. Use it on the event loop only.
+ * The HTTP routes that let all workers of one client process share an event stream and batch their polls, for Leader
+ * locks. Batching saves CPU, because an HTTP request costs many times more than one poll in a recently started sidecar.
+ * Each worker must still add its own poll to the batch, so a live worker cannot keep a frozen worker's term alive. Use
+ * it on the event loop only.
  */
 final class ProcessRoutes {
 
@@ -77,8 +78,8 @@ final class ProcessRoutes {
     }
 
     /**
-     * Resigns the term that is assigned to an exited worker, if any. A worker that is cancelled during a poll never
-     * sees the term in the response, so it cannot resign it itself.
+     * Resigns the term that is assigned to an exited worker, if any. The worker may have been cancelled while the poll
+     * that assigned the term was in flight. It then never learned of the term, and could not resign.
      */
     private static void resignForExitedWorker(String worker, LeaderLock lock) {
         Optional<ActiveTerm> term =
@@ -95,7 +96,7 @@ final class ProcessRoutes {
 
     /**
      * Executes one poll of a batch. The result has only the fields that a worker needs, because rendering the lock's
-     * full state would cost more than the poll.
+     * full state would take more CPU than the poll itself.
      */
     private static JsonObject executePoll(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
         if (stream != null) {

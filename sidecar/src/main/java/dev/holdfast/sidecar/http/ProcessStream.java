@@ -24,8 +24,8 @@ final class ProcessStream implements EventStream.Source {
     private final PollSchedule pollSchedule = new PollSchedule();
 
     /**
-     * The worker that uses this stream, by lock name. A process has one worker per lock, which also limits the size of
-     * this map.
+     * The worker that uses this stream, by lock name. There is at most one per lock, so the map cannot grow without
+     * limit.
      */
     private final Map<String, AttachedWorker> workersByLock = new HashMap<>();
 
@@ -51,8 +51,8 @@ final class ProcessStream implements EventStream.Source {
     }
 
     /**
-     * Attaches a worker to this stream, and closes its dedicated connection. From now on, if the process closes this
-     * stream, the worker's work counts as ended.
+     * Attaches a worker to this stream, and closes the event stream that the worker had for itself. From now on, if the
+     * process closes this stream, the worker's work counts as ended.
      */
     void attachWorker(LeaderLock lock, String worker) {
         String name = lock.election().lock();
@@ -63,8 +63,8 @@ final class ProcessStream implements EventStream.Source {
             }
             Consumer<DisconnectCause> disconnect =
                     lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
-            // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
-            // until the application watches the lock.
+            // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
+            // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
             Runnable stopListening = lock.events().listenUntilStopped(call, () -> {});
             workersByLock.put(name, new AttachedWorker(worker, disconnect.andThen(_ -> stopListening.run())));
         }

@@ -59,9 +59,9 @@ final class Routes {
     }
 
     /**
-     * Registers a GET route for a list or status that people and monitoring tools read, so its requests do not count as
-     * activity of the application. It does not match with a trailing slash, because that is the path of an item with an
-     * empty name.
+     * Registers a GET route for a list or status that people and monitoring tools read. Its requests do not count as
+     * activity of the application. Unlike other routes, it does not match with a trailing slash, because
+     * {@code /v1/leases/} is a request for a lease with an empty id.
      */
     Routes getForMonitoring(String path, Consumer<Call> handler) {
         routes.add(new Route(HttpMethod.GET, path, segments(path), handler, true));
@@ -108,8 +108,8 @@ final class Routes {
     /** Listens on this address. Fails if the port is in use. */
     Future<HttpServer> listen(String address, int port) {
         HttpServerOptions options = ConnectionLimiter.serverOptions()
-                // Only the event loop writes. Without this mode, each connection would allocate a 4 KiB queue for
-                // writes from other threads.
+                // Strict thread mode is safe, because only the event loop writes to connections. Without it, each
+                // connection would allocate a 4 KiB queue for writes from other threads.
                 .setStrictThreadMode(true)
                 // A small send buffer keeps the kernel from queueing many events for a slow client, which would then
                 // read outdated ones.
@@ -148,8 +148,8 @@ final class Routes {
             connection.closeAfterResponse();
         }
         dispatch(call, path, matching);
-        // Free the headers, which are no longer needed. Those of a thousand waiting calls could exhaust the sidecar's
-        // memory.
+        // Free the headers, which are no longer needed. The headers of a thousand long polls could exhaust the
+        // sidecar's memory.
         request.headers().clear();
     }
 

@@ -51,16 +51,16 @@ final class ShardEventDispatcher {
     }
 
     /**
-     * Whether a shard is being handed over for rebalancing or a pause, rather than because the application or the pod
-     * is stopping.
+     * Whether a shard is being handed over to rebalance the shards or because the lock is paused, rather than because
+     * the application or the pod is stopping.
      */
     boolean isPlannedMove(int shard, long token) {
         return !isStopping && unplannedHandOverTokens.getOrDefault(shard, 0L) != token;
     }
 
     /**
-     * Whether a shard's hand-over has begun because the sidecar is shutting down. The election's state does not show
-     * that while it still leads.
+     * Whether a shard's hand-over has begun because the sidecar is shutting down. The election's own state does not
+     * show the shutdown until the shard has been released.
      */
     boolean isStopping() {
         return isStopping;
@@ -74,8 +74,8 @@ final class ShardEventDispatcher {
     }
 
     /**
-     * A subscribed call. Notifications are coalesced, because shards change in bursts: while a run of the action is
-     * queued, no other is added, since that run will see all changes.
+     * An event stream's subscription. At most one run of its action is queued at a time, because shards change in
+     * bursts, and the queued run will see all changes.
      */
     private static final class Subscriber {
         private final Call call;

@@ -12,8 +12,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Produces the server-sent events of one stream for a Shards lock. Only a slow client can miss the loss of a shard
- * before another pod gets it, because the shard's election waits until the event has been written.
+ * Produces the server-sent events of one stream for a Shards lock. The client is told that it has lost a shard before
+ * another pod gets it, because the shard's election waits until that event has been written. A client that reads too
+ * slowly may learn of it later.
  */
 final class ShardEventSource implements EventStream.Source {
 
@@ -29,8 +30,8 @@ final class ShardEventSource implements EventStream.Source {
     }
 
     /**
-     * Returns the lock's current state. If nothing else has changed, its field {@code shard} names one shard that has
-     * newly become at risk, so that each such shard gets an event of its own.
+     * Returns the lock's current state. Each shard that newly becomes at risk of expiring gets an event of its own. So
+     * if nothing else has changed, the field {@code shard} names the next such shard.
      */
     @Override
     public State state(boolean willBeSent) {

@@ -15,7 +15,7 @@ final class ShardRoutes {
 
     private static final String EXAMPLE_RELEASE_BODY = "{\"shard\":7,\"fencingToken\":1795464394776221}";
 
-    /** The error code for a request that needs a different lock mode, but names a Shards lock. */
+    /** The error code for a request that is sent to a Shards lock, but is valid only for a Leader or Mutex lock. */
     static final String LOCK_HAS_SHARDS_CODE = "LockHasShards";
 
     private ShardRoutes() {}
@@ -28,8 +28,8 @@ final class ShardRoutes {
     }
 
     /**
-     * Handles a poll for this pod's shards, which also makes the pod join the lock. The input is validated first, so
-     * that a rejected request does not join.
+     * Handles a poll for this pod's shards. A poll also registers the pod as one of those that share the shards. The
+     * input is validated first, so that a rejected request does not register the pod.
      */
     static void handlePoll(Call call, ShardState lock) {
         if (call.request().query() != null && call.query().contains("until")) {
@@ -51,8 +51,8 @@ final class ShardRoutes {
         }
         boolean acceptsShards =
                 (wantsMore || othersWantMore) && lock.workers().stateMachine().acceptsShards();
-        // Only a request without a worker id waits for the join, because a worker might be frozen by the time of the
-        // response.
+        // The first poll waits until other pods can see that this pod wants shards. A worker's poll never waits,
+        // because the worker might freeze meanwhile.
         if (lock.shards().asked(acceptsShards) && call.worker().isEmpty()) {
             call.whenReady(lock.whenJoined(), _ -> respond.run());
         } else {
@@ -129,8 +129,8 @@ final class ShardRoutes {
         if (isWholePod) {
             lock.shards().handOver(standDown);
         }
-        // Respond only after each election has started its hand-over. Otherwise this response would grant another lease
-        // of validity for that shard.
+        // Respond only after each election has started its hand-over. Otherwise this response would extend the shard's
+        // validity by up to a whole lease, and delay its hand-over.
         CompletableFuture<?>[] begun = lock.shards().elections().stream()
                 .filter(election -> isWholePod || lock.workers().mayHandOver(call, election))
                 .map(election -> election.handOver(Optional.of(Duration.ZERO)))

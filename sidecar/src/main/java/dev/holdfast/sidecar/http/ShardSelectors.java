@@ -13,8 +13,8 @@ final class ShardSelectors {
     private static final int HEX_DIGITS = 16;
 
     /**
-     * The size of the hash space, because the API server hashes a field to 64 bits. Each shard's range includes its
-     * start and excludes its end.
+     * The number of possible hash values, which is 2 to the power of 64, because the API server hashes a field to 64
+     * bits. Each shard gets a range of them that includes its start and excludes its end.
      */
     private static final BigInteger HASH_SPACE_SIZE = BigInteger.ONE.shiftLeft(Long.SIZE);
 

@@ -18,20 +18,20 @@ import java.util.function.BiPredicate;
 import java.util.function.Function;
 
 /**
- * Renders the current state of a Shards lock as JSON, and releases the moving shards that the application has finished.
- * Use it on the event loop only.
+ * Serves one Shards lock to the HTTP routes, and renders its state as JSON. It also releases a shard that is being
+ * handed over, once a poll reports that the work on it has finished. Use it on the event loop only.
  */
 final class ShardState {
 
     /**
-     * How long the first poll waits for this pod to join the roster. A sidecar that has just started on a busy host
-     * needs seconds to reach its Redis nodes.
+     * How long the first poll waits for this pod to appear in the roster, which is the list in Redis of the pods that
+     * share the shards. A sidecar that has just started on a busy host needs seconds to reach its Redis nodes.
      */
     private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod rejoin,
-     * and no event announces when that becomes possible.
+     * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod
+     * eligible for shards again, and no event tells the worker when the pod may rejoin.
      */
     private static final Duration REJOIN_POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -74,9 +74,9 @@ final class ShardState {
     }
 
     /**
-     * Returns a future that completes when other pods can see this one in the roster, or after five seconds. The first
-     * poll waits for it, because the application reports Ready after that response. A rollout then stops an old pod,
-     * whose shards must be able to move here.
+     * Returns a future that completes when other pods can see that this pod wants shards, or after five seconds. The
+     * first poll waits for it, because the application reports Ready after that response. A rollout then stops an old
+     * pod, which must already be able to hand its shards to this one.
      */
     CompletableFuture<Boolean> whenJoined() {
         joined = new CompletableFuture<Boolean>()
@@ -103,8 +103,8 @@ final class ShardState {
     /**
      * Executes a poll, and returns its response.
      *
-     * @param isFinished whether the caller is currently working on no shard, so that shards that are being handed over
-     *     can be released now
+     * @param isFinished whether the caller has finished its work on all shards for now. If so, the shards that are
+     *     being handed over are released immediately
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
         BiPredicate<Election, Long> tryFinish =
@@ -127,7 +127,10 @@ final class ShardState {
         return render(workers.leadershipAfterResignation(call), true, (_, _) -> false);
     }
 
-    /** Renders the state without granting validity, so each {@code validForMs} is 0. */
+    /**
+     * Renders the state for display only. Each {@code validForMs} is 0, so no hand-over has to wait because of this
+     * response.
+     */
     JsonObject renderWithoutValidity() {
         return render(Election::leadership, false, (_, _) -> false);
     }

@@ -22,9 +22,10 @@ import org.slf4j.LoggerFactory;
  * Decides whether the containers of a pod with {@code holdfast.dev/on-lost: Stop} may keep running. Their liveness
  * probes query it every second. Thread-safe.
  *
- * <p>The kubelet kills the containers at most {@code containerStopTimeout} after their last successful probe. So a probe succeeds
- * only if every lock can grant validity for that long. This needs no saved state, and is safe even if the sidecar dies.
- * A few failed probes are tolerated, so the application survives a sidecar restart or a late renewal.
+ * <p>The kubelet kills the containers at most {@code containerStopTimeout} after their last successful probe. So a
+ * probe succeeds only if every lock is certain to stay held for that long. This needs no saved state, and is safe even
+ * if the sidecar dies. The kubelet tolerates a few failed probes, so the application survives a sidecar restart or a
+ * late renewal.
  */
 public final class StopOnLossGuard {
 
@@ -37,8 +38,8 @@ public final class StopOnLossGuard {
     private static final Path TERMINATION_MESSAGE_PATH = Path.of("/dev/termination-log");
 
     /**
-     * How long this pod does not campaign after giving up a lease that is too short, so that pods for which it is long
-     * enough can acquire the lock.
+     * How long this pod stops campaigning after it has given up a lease that is shorter than its containers need to
+     * stop. Meanwhile, a pod whose containers stop faster can acquire the lock.
      */
     private static final Duration SHORT_LEASE_STAND_DOWN = Duration.ofSeconds(10);
 
@@ -46,7 +47,10 @@ public final class StopOnLossGuard {
     private final Duration containerStopTimeout;
     private final Path terminationMessagePath;
 
-    /** Whether a liveness probe has succeeded. Until then, the pod may lose its locks and wait for them again. */
+    /**
+     * Whether a liveness probe has ever succeeded, which shows that the containers have started. Before that, losing a
+     * lock is not final, and the pod can wait for it again.
+     */
     private boolean hasProbeSucceeded;
 
     private boolean isStopping;
@@ -85,14 +89,17 @@ public final class StopOnLossGuard {
                 });
     }
 
-    /** Whether all locks are valid for long enough to start the containers. This check grants no validity. */
+    /**
+     * Whether all locks are valid for long enough to start the containers. It only checks, and does not make a
+     * hand-over wait.
+     */
     synchronized boolean mayStart() {
         return findFailure(Election::leadership).isEmpty();
     }
 
     /**
-     * Grants validity to containers that are about to start, and returns whether that succeeded. It asks for twice the
-     * usual time, because their first liveness probe comes later.
+     * Guarantees containers that are about to start that the locks stay held, and returns whether that succeeded. It
+     * asks for twice {@code containerStopTimeout}, because some time passes before their first liveness probe.
      */
     synchronized boolean tryGrantStartupValidity() {
         return tryGrantValidity(containerStopTimeout.multipliedBy(2)).isEmpty();
@@ -110,9 +117,9 @@ public final class StopOnLossGuard {
     }
 
     /**
-     * Hands over each lock whose remaining validity is too short, if the containers have not started yet. The lease
-     * duration may have been shortened after the webhook checked it, and this pod would then hold the lock without ever
-     * using it.
+     * Hands over each lock whose validity is shorter than the time needed to stop the containers. Does nothing once
+     * they have started. The lease duration may have been shortened after the admission webhook checked it. This pod
+     * would then hold the lock, but could never start its containers.
      */
     synchronized void handOverShortLeases() {
         for (Election election : elections) {

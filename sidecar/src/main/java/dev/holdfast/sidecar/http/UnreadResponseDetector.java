@@ -35,8 +35,9 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
     private static final long MAX_CHECK_DELAY_MILLIS = 2560;
 
     /**
-     * How long the sidecar waits for a client that sent {@code Connection: close} to disconnect first. After that, the
-     * sidecar shuts down its output, and can detect a reset only if the client closes both directions at once.
+     * How long the sidecar waits for the client to disconnect first, if the request had {@code Connection: close}.
+     * After that, the sidecar half-closes the connection. From then on, it can detect a TCP reset only if the client
+     * closes both directions at once.
      */
     private static final long LINGER_MILLIS = 20;
 
@@ -78,8 +79,8 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         if (closesAfterResponse) {
             closesAfterResponse = false;
             context.channel().closeFuture().addListener(_ -> promise.trySuccess());
-            // Uses two chained timers, because a busy event loop may fire the first one before it has noticed that the
-            // client has disconnected.
+            // Use two chained timers. A busy event loop may fire the first one before it has read the client's
+            // disconnect. The second one gives it a chance to read that first.
             Runnable end = () -> context.executor().schedule(() -> shutdownOutput(context), 1, TimeUnit.MILLISECONDS);
             context.executor().schedule(end, LINGER_MILLIS, TimeUnit.MILLISECONDS);
         } else {

@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The request headers with which a worker identifies itself. Headers are used because released sidecars reject unknown
+ * The request headers with which a worker identifies itself. Headers are used because older sidecars reject unknown
  * query parameters and body fields.
  *
  * @param tokens the fencing tokens of the terms under which the worker is still working
@@ -22,8 +22,8 @@ record WorkerHeaders(String id, Set<Long> tokens) {
     private static final Pattern TOKEN_PATTERN = Pattern.compile("\\d{1,16}");
 
     /**
-     * The maximum number of fencing tokens in one request: one for each shard, and as many again for work that has
-     * outlasted its term.
+     * The maximum number of fencing tokens in one request. It allows two per shard: one for the current term, and one
+     * for work that is still running from an earlier term.
      */
     private static final int MAX_TOKENS = 128;
 
