@@ -10,10 +10,10 @@ import java.util.Set;
 /**
  * The state of the application's containers, derived from this pod's status in the API server.
  *
- * @param hasEnded whether all containers have stopped for good. This is meaningful only after the sidecar has received
- *     SIGTERM. The kubelet normally stops the application before the sidecar, but kills all containers together when
- *     the grace period expires. So the application has stopped if all its containers have terminated, or if the grace
- *     period has not yet expired by the API server's clock
+ * @param hasEnded whether all containers have stopped for good, which is meaningful only after the sidecar has received
+ *     SIGTERM. It is true if the status shows all containers as terminated. It is also true while the grace period
+ *     lasts, by the API server's clock, because until then the kubelet stops the sidecar only after the application.
+ *     When the grace period expires, it kills all containers together
  * @param isDown whether no container is running, because each one is crashing, has terminated or cannot start
  * @param isInCrashLoopBackOff whether the application is down, and one container is also in {@code CrashLoopBackOff}
  */
@@ -24,7 +24,10 @@ record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopB
      */
     private static final Duration TIMESTAMP_ROUNDING_MARGIN = Duration.ofSeconds(1);
 
-    /** The {@code waiting} reasons of containers that are starting normally, or are waiting for this sidecar. */
+    /**
+     * The values of a container status's {@code state.waiting.reason} that are no failure: the container is being
+     * created, or waits for an init container such as this sidecar.
+     */
     private static final Set<String> STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
     /**

@@ -45,8 +45,9 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
     }
 
     /**
-     * Whether every container has restarted since {@code time}. It is false if {@code time} lies before all their
-     * previous runs, because an init container may have acquired a key for the containers that follow it.
+     * Whether every container has restarted since {@code time}. The time must also fall within the previous run of at
+     * least one container. A key that was last used before those runs may come from an init container, which acquired
+     * it for the later containers.
      */
     public boolean haveAllRestartedSince(Instant time) {
         return previousRuns.stream().allMatch(run -> run.hasRestartedSince(time))

@@ -26,8 +26,8 @@ public enum ContainersPhase {
     public static final Duration MIN_UPTIME = Duration.ofSeconds(10);
 
     /**
-     * How long a container must run before the kubelet resets its restart backoff. If a restarted container exits
-     * sooner, its next restart is delayed, although its status may show that only much later.
+     * How long a container must run before the kubelet resets its restart backoff. A restarted container that exits
+     * sooner is in a crash loop, even if its status does not show {@code CrashLoopBackOff} yet.
      */
     private static final Duration BACKOFF_RESET_UPTIME = Duration.ofMinutes(10);
 

@@ -11,9 +11,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers the annotations that an admission policy has denied, so that later patches omit them. After a chart
- * rollback, the older policy lets sidecars change only conditions, and denies any patch that also changes an
- * annotation. Not thread-safe.
+ * Remembers the annotations that a Kubernetes admission policy has denied, so that later patches omit them. After a
+ * rollback of the Helm chart, the older policy lets sidecars change only conditions, and denies any patch that also
+ * changes an annotation. Not thread-safe.
  */
 final class DeniedAnnotations {
 
@@ -25,8 +25,8 @@ final class DeniedAnnotations {
     private final Environment environment;
 
     /**
-     * The denied values by annotation name. A different value is still sent, which tests whether the policy has
-     * changed.
+     * The denied values by annotation name. Only that exact value is omitted from patches. A new value is sent, in case
+     * the policy has changed.
      */
     private final Map<String, @Nullable Object> deniedValues = new HashMap<>();
 
@@ -53,9 +53,9 @@ final class DeniedAnnotations {
     }
 
     /**
-     * Records the sent annotations as denied if an admission policy rejected the patch, and returns whether it did. The
-     * policy may still allow the conditions alone. Missing RBAC permissions also cause status 403, but do not count,
-     * because they block the conditions too.
+     * Records the sent annotations as denied if an admission policy rejected the patch, and returns whether it did. A
+     * retry with only the pod conditions may then succeed. A status 403 for missing RBAC permissions is not recorded,
+     * because that retry would fail too.
      */
     boolean recordIfDenied(PatchResult.Failed failure, JsonObject sent) {
         boolean isDenied = !sent.isEmpty()

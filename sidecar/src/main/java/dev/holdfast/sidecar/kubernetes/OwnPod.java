@@ -15,8 +15,8 @@ public interface OwnPod {
     /**
      * Requests the pod's current state from the API server.
      *
-     * @return completes after the observers have received the response to a request that was sent after this call. It
-     *     may never complete
+     * @return completes with the response to a request that is sent after this call, once the observers have received
+     *     it. It may never complete, for example if the API server stays unreachable
      */
     CompletableFuture<PodView> read();
 

@@ -54,11 +54,12 @@ record PodCondition(
 
     private static CandidateReport notHeldReport(Election election, Leadership leadership) {
         return switch (leadership) {
-            // Report "not held" already, so that the pod leaves the lock's Service endpoints immediately. The election
-            // releases the lock when the last granted validity has expired.
+            // This pod still leads, but must hand over. Report "not held" now, so that it leaves the lock's Service
+            // endpoints immediately. The election releases the lock only when the validity that the application was
+            // given has expired.
             case Leadership.Leading _ -> unmetConditionReport(election).handingOver();
-            // Suspension takes precedence over other causes, because the operator must be able to see when the pause
-            // has ended in this pod.
+            // Report a suspended lock before any other cause, because the operator must be able to see when this pod
+            // has noticed the end of the suspension.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
@@ -75,7 +76,7 @@ record PodCondition(
      * Builds the condition for a Shards lock. A shard that is being handed over counts as owned until its release,
      * because no other pod can have it before then.
      *
-     * @param nextShardCount the new shard count that this pod is ready for; 0 if there is none
+     * @param nextShardCount during a change of the shard count, the new count that this pod is ready for; otherwise 0
      */
     static PodCondition of(Shards shards, Set<Flag> flags, int nextShardCount) {
         String lock = shards.lock();
@@ -160,8 +161,8 @@ record PodCondition(
     }
 
     /**
-     * Returns the condition that replaces this one when the sidecar stops. It refers to the same annotation, so that
-     * the patch removes it.
+     * Returns the condition that replaces this one when the sidecar stops. It keeps the same {@link #annotationName},
+     * so that the final patch removes that annotation from the pod.
      */
     PodCondition forShutdown() {
         return shards == null ? stopping(lock) : stopping(lock).withEmptyShardReport(shards.of());

@@ -43,39 +43,40 @@ import org.slf4j.LoggerFactory;
 public final class PodConditions implements OwnPod {
 
     /**
-     * The delay before all conditions are sent again after a request that got no response. The API server may have
-     * applied that request after a later one.
+     * The delay before all conditions are sent again after a request that got no response. The API server may apply
+     * that request late, and so overwrite the conditions of a newer request.
      */
     static final Duration RESEND_AFTER_TIMEOUT_DELAY = Duration.ofSeconds(5);
 
     /**
-     * The minimum delay of a patch that changes only a message; jitter makes it up to twice as long. After a hand-over,
-     * every standby has a new message, and their patches would delay that of the new holder.
+     * The minimum delay of a patch that changes only the message of a standby's condition. Jitter makes it up to twice
+     * as long. After a hand-over, all standbys have a new message at once, and their patches would slow down the new
+     * holder's patch.
      */
     static final Duration MESSAGE_DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
     /**
-     * How long a change of shards is delayed, to batch it with further ones. Shards move in bursts, and no Service
-     * depends on them.
+     * How long the patch for a change of this pod's shards is delayed, to batch it with further changes. Shards move in
+     * bursts, and the delay is harmless because no Service's endpoints depend on them.
      */
     static final Duration SHARDS_DEBOUNCE_DELAY = Duration.ofMillis(500);
 
     /**
-     * The interval at which all conditions are sent again while this pod holds a lock or key. Another API client may
-     * have changed them, or the application may have exited.
+     * The interval at which all conditions are sent again while this pod holds a lock or key. That repairs changes by
+     * other API clients, and the response shows whether the application has exited.
      */
     static final Duration RESYNC_INTERVAL = Duration.ofSeconds(30);
 
     /**
-     * How long the containers must be seen down before the application counts as down, unless one is in
-     * {@code CrashLoopBackOff}. A restarting container is briefly down too, so this requires two responses that are one
-     * resync apart.
+     * How long no container may be running before the application counts as down. A normal restart stops a container
+     * briefly too, so two consecutive periodic reads of the pod must show it. With a container in
+     * {@code CrashLoopBackOff}, the application counts as down immediately.
      */
     private static final Duration MIN_APPLICATION_DOWN_TIME = RESYNC_INTERVAL.minusSeconds(5);
 
     /**
-     * How soon the pod is read again after the application has gone down. By then, the kubelet's first restart backoff
-     * has passed.
+     * How soon the pod is read again after the application has gone down. The kubelet's first restart backoff has
+     * passed by then, so the read can show the restart.
      */
     static final Duration RESTART_CHECK_DELAY = Duration.ofSeconds(12);
 
@@ -86,8 +87,8 @@ public final class PodConditions implements OwnPod {
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
     /**
-     * The state that is assumed during an API server outage: the application counts as running, because otherwise no
-     * pod might lead.
+     * The application state that is assumed during an API server outage. It says that the application is running,
+     * because otherwise all pods might count as down, and none would lead.
      */
     private static final ApplicationState ASSUMED_RUNNING = new ApplicationState(false, false, false);
 
@@ -120,7 +121,7 @@ public final class PodConditions implements OwnPod {
     private boolean isApplicationDown;
     private boolean isCpuStarved;
 
-    /** Whether a request is due even if no condition has changed. */
+    /** Whether a patch must be sent even if no condition has changed, for example to read the pod or to retry. */
     private boolean mustSend;
 
     private boolean needsResend;
@@ -163,8 +164,8 @@ public final class PodConditions implements OwnPod {
     /**
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      *
-     * @param priorityFlags supplies the flags that describe this pod's priority. It must not acquire any monitor. Call
-     *     {@link #onChange} when its result changes
+     * @param priorityFlags supplies the flags for the condition's message that describe this pod's priority as a
+     *     standby. It must not acquire any Java lock. Call {@link #onChange} when its result changes
      */
     public void maintainCondition(Election election, Supplier<Set<Flag>> priorityFlags) {
         maintainCondition(election.lock(), () -> PodCondition.of(election, flagsOf(election, priorityFlags.get())));
@@ -230,12 +231,12 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * Registers a listener for whether the application is running. That is checked while this pod holds a lock or key.
-     * Call it before {@link #start}.
+     * Registers a listener that is told whether the application is running. The pod's status is polled for that while
+     * this pod holds a lock or key. Call it before {@link #start}.
      *
      * @param holdsKeys whether this pod holds keys for the application
-     * @param applicationRunningListener called on any thread after each change, and repeatedly while the application is down. Initially,
-     *     the application counts as running
+     * @param applicationRunningListener called on any thread after each change, and repeatedly while the application is
+     *     down. Initially, the application counts as running
      */
     public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> applicationRunningListener) {
         this.holdsKeys = holdsKeys;
@@ -287,8 +288,8 @@ public final class PodConditions implements OwnPod {
     /**
      * Permanently reports all locks as not held, because the sidecar is shutting down.
      *
-     * @return completes when the API server has applied the patch, with whether the application had exited before the
-     *     sidecar received SIGTERM
+     * @return completes when the API server has applied the patch. Its value is true if the application had exited
+     *     before the sidecar received SIGTERM
      */
     public synchronized CompletableFuture<Boolean> stop() {
         if (!isStopping) {
@@ -315,8 +316,8 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * Updates the condition of one lock after its state has changed. Only that lock is read: a lost quorum changes
-     * every lock, so reading all of them each time would have quadratic cost.
+     * Updates the condition of one lock after its state has changed. The other locks are not read. A lost quorum causes
+     * one call per lock, so reading all locks in each call would have quadratic cost.
      */
     public synchronized void onChange(String lock) {
         sendOrSchedule(Set.of(lock));
@@ -334,8 +335,9 @@ public final class PodConditions implements OwnPod {
         }
         changed.forEach(this::refreshDesiredCondition);
         if (inFlightPatch != null) {
-            // Abandon the request in flight if it reports a lock that has since been lost, because its response may
-            // never come. A CPU-starved sidecar waits instead, because a new TLS connection is expensive.
+            // Abandon the request in flight if it reports a lock as held that has since been lost. The loss must be
+            // reported now, and that response may never come. A CPU-starved sidecar waits instead, because abandoning
+            // closes the connection, and a new TLS handshake is expensive.
             if (!isCpuStarved && inFlightPatch.conditions.stream().anyMatch(this::isNoLongerHeld)) {
                 inFlightPatch.result.complete(new PatchResult.Abandoned());
             }
@@ -409,8 +411,8 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * Adds jitter: returns a random time in nanoseconds between half of the given duration and all of it. Many pods
-     * lose the API server, or observe a new holder, at the same moment.
+     * Adds jitter: returns a random time in nanoseconds between half of the given duration and all of it. That spreads
+     * out the patches of many pods, which all notice an API server outage or a new holder at the same moment.
      */
     private long jitteredNanos(Duration max) {
         return (long) (max.toNanos() * (0.5 + environment.random().nextDouble() / 2));
@@ -511,8 +513,8 @@ public final class PodConditions implements OwnPod {
         long now = elapsedNanos();
         applicationCheckedAtNanos = now;
         applicationDownSinceNanos = applicationState.isDown() ? Math.min(applicationDownSinceNanos, now) : NEVER;
-        // Once down, the application stays down while no container runs. After another crash, a container briefly shows
-        // as terminated before the kubelet reports the backoff.
+        // Once the application counts as down, it stays down until a container runs or is being created. Checking only
+        // for CrashLoopBackOff would flap, because after each crash a container briefly shows as terminated instead.
         boolean isDownNow = applicationState.isInCrashLoopBackOff()
                 || (isApplicationDown && applicationState.isDown())
                 || now - applicationDownSinceNanos >= MIN_APPLICATION_DOWN_TIME.toNanos();

@@ -44,8 +44,8 @@ final class PodStatusClient {
     private static final Duration POOL_CLEANUP_INTERVAL = Duration.ofSeconds(10);
 
     /**
-     * The length to which the API server's error message is truncated. It is long enough to include an admission
-     * policy's denial after the longest possible pod name.
+     * The length to which the API server's error message is truncated. The message starts with the pod's name. Even
+     * with the longest name, this leaves room for the text that identifies a denial by an admission policy.
      */
     private static final int MAX_REASON_CHARS = 600;
 
@@ -57,8 +57,8 @@ final class PodStatusClient {
 
     /**
      * Whether the TLS handshake offers only the key exchange group X25519. By default, Java also computes a P-256 key,
-     * which few servers use. The first such key takes a fifth of the startup CPU time, on the event loop. Only the
-     * event loop accesses this field.
+     * which few servers use. Computing the first such key takes a fifth of the sidecar's startup CPU time, on the event
+     * loop. Only the event loop accesses this field.
      */
     private boolean offersOnlyX25519 = true;
 
@@ -96,8 +96,8 @@ final class PodStatusClient {
      * the pod.
      *
      * @param annotations the values by name; null removes an annotation
-     * @return completes within five seconds and never exceptionally, but not at all if the process is exiting. Complete
-     *     it earlier to abandon the request
+     * @return a future that completes within five seconds, and never exceptionally. If the process is exiting, it stays
+     *     incomplete. The caller can complete it to abandon the request
      */
     CompletableFuture<PatchResult> patch(JsonArray conditions, JsonObject annotations) {
         JsonObject metadata = new JsonObject().put("uid", pod.uid());
@@ -150,7 +150,8 @@ final class PodStatusClient {
 
     /**
      * Retries a failed TLS handshake with all key exchange groups, because an API server in FIPS mode rejects X25519. A
-     * timeout causes no such retry, so that a slow server does not make a busy sidecar compute the P-256 key.
+     * handshake timeout is not retried this way. It does not show that X25519 was rejected, and the additional P-256
+     * key is expensive to compute.
      */
     private Future<HttpClientRequest> retryWithAllKeyExchangeGroups(Throwable failure) {
         if (!offersOnlyX25519 || !(failure instanceof SSLException) || isTimeout(failure)) {
@@ -205,7 +206,7 @@ final class PodStatusClient {
         String message = json.getString("message", "");
         String reason = message.substring(0, Math.min(message.length(), MAX_REASON_CHARS));
         boolean isGone = switch (status) {
-            // A proxy in front of the API server may also return 404, but without this reason.
+            // A proxy in front of the API server may also return 404, but only the API server sets the reason NotFound.
             case 404 -> "NotFound".equals(json.getString("reason"));
             // Only a uid mismatch means that the pod is gone. Other conflicts and rejections, such as those of
             // admission policies, are temporary.

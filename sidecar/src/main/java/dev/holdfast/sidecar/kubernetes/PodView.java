@@ -41,8 +41,8 @@ public record PodView(
     private static final String SIDECAR_CONTAINER_NAME = "holdfast";
 
     /**
-     * The annotation that names a sidecar image that cannot resume saved leases. The kubectl plugin sets it after it
-     * has tested the next image.
+     * The annotation that names a sidecar image that cannot resume saved leases. The kubectl plugin tests a new image
+     * before an in-place upgrade, and sets this annotation if the image fails to resume them.
      */
     private static final String CANNOT_RESUME_ANNOTATION = "holdfast.dev/cannot-resume";
 
@@ -53,12 +53,13 @@ public record PodView(
     private static final long MIN_GRACE_PERIOD_SECONDS = 2;
 
     /**
-     * Which mechanism, if any, can still keep the kubelet from creating the application's containers once it has begun
-     * trying.
+     * How the sidecar can still stop the kubelet from creating the application's containers, after the kubelet's first
+     * attempt has failed.
      */
     public enum ContainerCreationGate {
         /**
-         * The sidecar is the last init container, so after a sidecar restart the kubelet waits for its startup probe.
+         * A failing startup probe blocks container creation. The sidecar is the last init container, so after a sidecar
+         * restart the kubelet creates no container until that probe passes.
          */
         FOLLOWS_PROBE,
         /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently allows it. */
@@ -66,8 +67,9 @@ public record PodView(
         /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently blocks it. */
         BLOCKED,
         /**
-         * Nothing can block container creation, because the kubelet checks only the last init container, which is not
-         * one of Holdfast's.
+         * Nothing can block container creation. Before the kubelet retries it, it checks only that the last init
+         * container has started or completed. In this pod, that container is not Holdfast's, so the sidecar's startup
+         * probe has no effect.
          */
         UNSTOPPABLE
     }
