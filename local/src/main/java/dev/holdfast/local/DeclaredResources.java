@@ -124,8 +124,9 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
     }
 
     /**
-     * Returns a copy with the shortest possible quarantine, because the demo waits for a restarted Redis node to vote
-     * again. Each node set's {@code maxLeaseDuration} becomes the longest lease of its locks.
+     * Returns a copy in which each node set's {@code maxLeaseDuration} is the longest lease of its locks. That
+     * minimizes the quarantine, during which a restarted Redis node does not count toward a quorum. The demo has to
+     * wait for the end of that quarantine.
      */
     DeclaredResources withShortQuarantine() {
         var shortenedSets = new LinkedHashMap<DeclaredNodeSet, DeclaredNodeSet>();
@@ -171,8 +172,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
     }
 
     /**
-     * Adds a substitute node set for exported locks whose own set is not in the files. Its {@code maxLeaseDuration}
-     * covers the longest of their leases.
+     * Adds each node set that is missing from the files but used by a lock that was exported from a cluster. The added
+     * set's {@code maxLeaseDuration} covers the longest lease of those locks.
      */
     private static void addSubstituteNodeSets(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
             throws UsageException {

@@ -15,16 +15,16 @@ import java.util.function.Predicate;
  */
 final class Demo {
     /**
-     * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A fifth of this is usually
-     * enough.
+     * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A failover usually needs only
+     * about 100 ms of it.
      */
     private static final Duration FAILOVER_TOLERANCE = Duration.ofMillis(500);
 
     private static final Duration MAX_HAND_OVER_TIME = Duration.ofMillis(500);
     private static final int RESIGNATION_COUNT = 3;
     /**
-     * The wait after each resignation. A pod does not campaign for one second after it resigns, and the next step needs
-     * all pods to campaign.
+     * The pause after each resignation. A pod that has resigned does not compete for the lock for one second, and the
+     * demo's next step needs all pods to compete.
      */
     private static final Duration POST_RESIGN_DELAY = Duration.ofMillis(1200);
 
@@ -37,7 +37,10 @@ final class Demo {
     private final MutualExclusionMonitor monitor = new MutualExclusionMonitor();
     private final FencedResource fencedResource = new FencedResource();
 
-    /** A minimal fenced resource. It remembers the highest fencing token that it has seen, and rejects lower ones. */
+    /**
+     * Simulates a resource, such as a database, that checks fencing tokens. It remembers the highest fencing token that
+     * it has seen, and rejects lower ones.
+     */
     static final class FencedResource {
         private long highestToken;
 

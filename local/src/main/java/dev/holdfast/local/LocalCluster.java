@@ -104,7 +104,7 @@ final class LocalCluster implements AutoCloseable {
         return options.nodeCount().orElse(set.spec().nodes());
     }
 
-    /** Queries the status of each Redis node of a set: voting, quarantined or unreachable. */
+    /** Queries whether each Redis node of a set is available, unreachable, or quarantined after a restart. */
     List<NodeStatus> inspectNodes(DeclaredNodeSet set) {
         return NodeSetAdmin.inspect(requireNonNull(initializedNodeSets.get(set)));
     }
@@ -140,8 +140,9 @@ final class LocalCluster implements AutoCloseable {
     }
 
     /**
-     * Initializes the Redis nodes as a node set that can vote immediately, using the same code as the operator.
-     * Skipping the quarantine is safe, because the nodes are new and no sidecar knows them yet.
+     * Initializes the Redis nodes as a node set, using the same code as the operator. The nodes can grant locks at
+     * once, without the quarantine that follows a restart. That is safe, because they are new and no sidecar knows them
+     * yet.
      */
     private LockFile.Nodes initializeNodeSet(DeclaredNodeSet set, List<RedisServer> servers) throws LauncherException {
         var uid = UUID.randomUUID().toString();
@@ -192,8 +193,9 @@ final class LocalCluster implements AutoCloseable {
                                         lock.name(),
                                         lock.namespace(),
                                         requireNonNull(lockFileNodesBySet.get(lock.nodeSet())))
-                                // These pods have no Service or readiness gate, so only a request from the application
-                                // shows that a pod is in use.
+                                // These pods have no Service or readiness gate. So a pod counts as idle until its
+                                // application requests the lock, even if the lock is configured to wait for readiness
+                                // instead.
                                 .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
                                 .toJson());
             }

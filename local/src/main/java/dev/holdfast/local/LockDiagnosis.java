@@ -163,12 +163,13 @@ final class LockDiagnosis {
             return podVerdict(pod, CANNOT, report.message());
         }
         if (spec.suspends()) {
-            // The lock has been suspended since the sidecars started, so none of them has campaigned.
+            // A local lock's spec never changes, so it has been paused from the start, and no sidecar has tried to
+            // acquire it.
             return podVerdict(pod, PAUSED, "the lock is paused");
         }
         if (isShardsMode()) {
-            // The API does not report whether a pod has asked for shards. One that has gets some within seconds, unless
-            // there are none to spare.
+            // The API does not report whether a pod has asked for shards. A pod that has asked gets a shard within
+            // seconds, unless there are more pods than shards. So otherwise, a pod without a shard has not asked.
             return shardOwners.hasDistinctOwnerPerShard()
                     ? podVerdict(pod, READY, "takes part, and has no shard")
                     : podVerdict(
@@ -297,8 +298,9 @@ final class LockDiagnosis {
     }
 
     /**
-     * Whether the lock has been available for at least the given time. The count starts once {@code leaseDuration} and
-     * {@code lockDelay} have passed, because the lease of a vanished holder must expire first.
+     * Whether a pod could have acquired the lock for at least the given time. That time starts {@code leaseDuration}
+     * plus {@code lockDelay} after the last term ended or the cluster started, because the lease of a crashed holder
+     * must expire first.
      */
     private boolean hasBeenAvailableFor(Duration time) {
         return !now.isBefore(

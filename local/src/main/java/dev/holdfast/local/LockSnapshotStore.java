@@ -16,8 +16,8 @@ import java.util.concurrent.Semaphore;
 /** Maintains the snapshots of the local locks that the web UI displays. */
 final class LockSnapshotStore {
     /**
-     * The time between two inspections of the Redis nodes. A change in the number of voting nodes makes the next one
-     * due immediately.
+     * The minimum time between two queries of the Redis nodes' status. The next query is due at once if the sidecars
+     * report a different number of available Redis nodes.
      */
     private static final Duration NODE_INSPECTION_INTERVAL = Duration.ofSeconds(15);
 
@@ -62,9 +62,9 @@ final class LockSnapshotStore {
     }
 
     /**
-     * Returns the latest snapshots, and starts an inspection of the Redis nodes if one is due, so that they are
-     * inspected only while the web UI is open. The inspection runs in the background, because it takes seconds if a
-     * Redis node is frozen. Thread-safe.
+     * Returns the latest snapshots. It also starts a query of the Redis nodes' status if one is due, so Redis is
+     * queried only while the web UI is open. The query runs in the background, because it takes seconds if a Redis node
+     * is frozen. Thread-safe.
      */
     List<WebUiLock> latestSnapshots() {
         if (Instant.now().isAfter(nextInspectionAt) && inspectionPermit.tryAcquire()) {

@@ -76,7 +76,7 @@ final class LockTermHistory {
                 .toList();
     }
 
-    /** Returns the terms, each with the time for which its slot had no holder before it began. */
+    /** Returns the terms, each with the gap since the end of the previous term of the same slot or shard. */
     List<WebUiTerm> termsWithGaps() {
         var ends = new HashMap<Integer, Instant>();
         var shown = new ArrayList<WebUiTerm>();

@@ -51,8 +51,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
 
     /**
      * One term of a pod, as far as the samples prove it. The pod held the lock at every instant from
-     * {@code provenFromNanos} to {@code provenUntilNanos}. If the samples prove no such instant, {@code provenUntilNanos} is the
-     * earlier of the two.
+     * {@code provenFromNanos} to {@code provenUntilNanos}. If the samples prove no such instant, the interval is empty:
+     * its end precedes its start.
      *
      * @param firstSentAtNanos when the request of the term's first sample was sent
      */
@@ -69,8 +69,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
         }
 
         /**
-         * Whether the tokens are out of order: this term has the higher token, although it was observed before the
-         * request that first observed the other term was sent.
+         * Whether this term has a higher fencing token than the other term, although it was observed first. "First"
+         * means that this term's first response arrived before the other term's first request was sent.
          */
         private boolean violatesTokenOrderWith(ProvenTerm other) {
             return provenFromNanos - other.firstSentAtNanos < 0 && token > other.token;
@@ -134,8 +134,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
     }
 
     /**
-     * Waits for the first matching sample from the given index on. It times out only five seconds after {@code expectedWithin},
-     * so that the caller can still report how long an overdue response took.
+     * Waits for the first matching sample from the given index on. The timeout is {@code expectedWithin} plus five
+     * seconds, so that the caller can still report how long an overdue response took.
      */
     Sample awaitSample(String what, int fromIndex, Duration expectedWithin, Predicate<Sample> filter)
             throws LauncherException {
@@ -170,7 +170,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
     }
 
     /**
-     * Whether the pod was killed or frozen while its last response was still valid, with no other response in between.
+     * Whether the pod was killed or frozen before the validity in the given response ran out, and did not respond to
+     * any later request before that.
      */
     private boolean hadFaultWhileValid(Sample last, long validUntilNanos) {
         return faultNanosByPod.getOrDefault(last.pod(), List.of()).stream()

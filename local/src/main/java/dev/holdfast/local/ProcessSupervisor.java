@@ -96,7 +96,7 @@ final class ProcessSupervisor implements AutoCloseable {
         }
     }
 
-    /** Keeps the directory with the logs after the run. */
+    /** Tells the watchdog not to delete the temporary directory on exit, so that the user can read the logs. */
     void keepLogs() {
         try {
             watchdog.outputWriter().append("keep\n").flush();

@@ -121,7 +121,8 @@ final class RestartableProcess {
     }
 
     /**
-     * Sleeps between two polls of another process, which cannot notify this one of changes. An interrupt fails the run.
+     * Sleeps for the given time, and converts an interrupt into a {@link LauncherException}. Used between polls of a
+     * child process, which cannot notify the launcher of changes.
      */
     static void sleep(Duration duration) throws LauncherException {
         try {

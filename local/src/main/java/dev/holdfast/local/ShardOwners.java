@@ -49,8 +49,8 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
     }
 
     /**
-     * Returns the flapping shards: of those above a threshold in the recent window, the ones that lost their owner most
-     * often.
+     * Returns the shards that have lost their owner most often within {@link #FLAPPING_WINDOW}. Only shards that exceed
+     * the limit on owner changes or on owner crashes are considered.
      */
     FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {
         int[] losses = IntStream.range(0, shardCount)
@@ -62,7 +62,10 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
         return new FlappingShards(shards.boxed().toList(), ownerLossCount);
     }
 
-    /** Returns how often a shard has lost its owner since the given time, or 0 if that is within both thresholds. */
+    /**
+     * Returns how often a shard has lost its owner since the given time, or 0 if it exceeds neither the limit on owner
+     * changes nor the limit on owner crashes.
+     */
     private static int countSuspiciousOwnerLosses(int shard, List<ObservedTerm> terms, Instant since) {
         var losses = terms.stream()
                 .filter(term -> Objects.equals(term.slot(), shard)

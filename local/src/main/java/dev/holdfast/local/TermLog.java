@@ -25,7 +25,7 @@ final class TermLog {
     /**
      * Creates an empty history.
      *
-     * @param leaseDuration the lease duration, for which a pod that stops responding still counts as the holder
+     * @param leaseDuration how long a pod that stops responding still counts as the holder
      */
     TermLog(Duration leaseDuration) {
         this.leaseDuration = leaseDuration;
@@ -78,7 +78,8 @@ final class TermLog {
 
         private void updateFromResponse(@Nullable LockStateResponse response, boolean superseded, Instant now) {
             if (response != null && !superseded && Objects.equals(response.fencingToken(), token)) {
-                // This also reopens a term that was closed only because its pod responded too slowly.
+                // The pod still holds the lock. If the term was marked as ended because the pod did not respond in
+                // time, this undoes that.
                 lastSeenAt = now;
                 leaseExpiresAt = now.plus(leaseDuration);
                 endReason = response.handingOver() ? TermEndReason.HandedOver : TermEndReason.Released;

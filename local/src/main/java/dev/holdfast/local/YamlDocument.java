@@ -208,8 +208,8 @@ final class YamlDocument {
     }
 
     /**
-     * Returns an error whose message starts with the field's path, as in
-     * {@code wrong("spec.nodes", "is 2; write 1 or 3")}.
+     * Returns an error for an invalid field. Its message is the field's path followed by the given text, such as
+     * {@code spec.nodes is 2; write 1 or 3}.
      */
     UsageException invalidFieldError(String path, String what) {
         return errorAtPath(path, (path.isEmpty() ? "the document" : path) + " " + what);
