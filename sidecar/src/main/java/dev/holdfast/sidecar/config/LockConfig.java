@@ -29,7 +29,8 @@ import java.util.Optional;
  * @param preferredLabels the label sets of the preferred holders, most preferred first
  * @param pendingShardCount the shard count of a pending resize; 0 if there is none
  * @param maxKeyLeaseDuration the maximum lease duration for a key of a Mutex lock
- * @param idleUntil what a pod must have done once to stop counting as idle; empty if no pod counts as idle
+ * @param idleUntil the event that ends a new pod's low "idle" priority: its first request for the lock, or its first
+ *     readiness. Empty if that priority is not used
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the default
  */
 public record LockConfig(

@@ -94,7 +94,10 @@ public record SidecarConfig(
                 .map(Path::of);
     }
 
-    /** The address that the API binds first at startup. This reads no file, so it is fast. */
+    /**
+     * Reads only the API's listen address. It reads no file, so the socket can be bound before the rest of the
+     * configuration is loaded.
+     */
     public static InetSocketAddress apiAddress(Map<String, String> environment) {
         int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
         return new InetSocketAddress(localDevAddress(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
