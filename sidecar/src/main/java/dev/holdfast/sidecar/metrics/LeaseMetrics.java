@@ -184,7 +184,8 @@ final class LeaseMetrics {
         @Override
         public void ended(String name, Ending ending, long heldNanos) {
             String lock = baseLockName(name);
-            // Skip keys. Only the sidecar knows why it released a key, so it counts their end reasons separately.
+            // Skip the keys of Mutex locks, whose names contain a slash. The engine does not know why a key was
+            // released, so recordKeyEnded counts those.
             if (name.indexOf('/') < 0) {
                 String reason = switch (ending) {
                     case RELEASED -> "released";

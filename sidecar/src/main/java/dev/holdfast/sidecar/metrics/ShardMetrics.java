@@ -80,8 +80,8 @@ final class ShardMetrics {
         if (lock.isSuspended()) {
             return "Suspended";
         }
-        // Check the quorum separately: without one, a pod keeps its last shard plan, and its participation does not
-        // change.
+        // Check for a lost Redis quorum first, because the participation state below keeps its last value while there
+        // is no quorum.
         if (lock.elections().getFirst().leadership() instanceof Leadership.NoQuorum) {
             return "NoQuorum";
         }

@@ -104,7 +104,8 @@ public final class SidecarMetrics {
     }
 
     /**
-     * Receives the status of a Redis node with its node set's name and its node index, which a replacement node keeps.
+     * Receives the status of one Redis node, with the name of its node set and its index in that set. The index stays
+     * the same when the node is replaced.
      */
     @FunctionalInterface
     private interface NodeConsumer {
@@ -118,8 +119,8 @@ public final class SidecarMetrics {
     }
 
     /**
-     * Adds a Shards lock. Its shards share the lock's series, and each has a few of its own. Call it before the shards
-     * start.
+     * Adds a Shards lock. Most metrics are aggregated over its shards, and a few have a label for the shard. Call it
+     * before the shards start.
      */
     public void add(Shards lock) {
         leaseMetrics.initLockSeries(lock.lock());
@@ -127,7 +128,7 @@ public final class SidecarMetrics {
         shardMetrics.add(lock);
     }
 
-    /** Adds a Mutex lock, whose keys share its series. */
+    /** Adds a Mutex lock. Its metrics are aggregated over all of its keys. */
     public void add(String mutex) {
         leaseMetrics.initLockSeries(mutex);
         leaseMetrics.initMutexSeries(mutex);
