@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.mutex;
 import java.util.HexFormat;
 
 /**
- * Identifies the caller that acquired a key, apart from the lease id. It is saved with the key, so that a restarted
- * sidecar recognizes the caller.
+ * How the caller that acquired a key identifies itself in addition to the lease id, such as by a request id or an owner
+ * name. It is saved with the key, so that a restarted sidecar recognizes the caller.
  *
  * @param digest a hash of the request id or the owner name, as 32 hexadecimal digits; empty for the other kinds
  */
@@ -33,7 +33,7 @@ public record Caller(Kind kind, String digest) {
         PLAIN,
         /** The caller sent a request id, with which it may retry the same request. */
         REQUEST,
-        /** The caller unlocks the key with the name of its owner, as in Dapr. */
+        /** The caller sent an owner name, and unlocks the key with that name, as in Dapr's lock API. */
         OWNER,
         /** The key is released when the caller's connection closes, so it cannot survive a sidecar restart. */
         STREAM

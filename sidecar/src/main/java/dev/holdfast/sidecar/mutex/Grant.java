@@ -30,9 +30,9 @@ public sealed interface Grant permits KeyLease, KeyGroup {
     Instant acquiredAt();
 
     /**
-     * Grants validity, and returns how long from now the application may rely on the key. No other caller can hold the
-     * key during that time, unless {@link #release} is called. Call it only to build a response, because a hand-over
-     * waits for all granted validity.
+     * Guarantees the key to the application for a limited time, called the validity, and returns that time. No other
+     * caller can hold the key during that time, unless {@link #release} is called. Call it only to build a response,
+     * because a hand-over waits for all granted validity.
      */
     Duration grantValidity();
 

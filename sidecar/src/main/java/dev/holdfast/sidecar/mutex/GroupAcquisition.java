@@ -122,8 +122,9 @@ final class GroupAcquisition {
     }
 
     /**
-     * Starts watching the holders of the remaining keys, once a key is found to be held. If their holder has crashed,
-     * the waits for their expiry then overlap, instead of taking one full lease duration each.
+     * Starts watching the keys that come after this one, which was found to be held. If a crashed process holds several
+     * of them, this one then waits for all their leases to expire at the same time, instead of one lease duration per
+     * key.
      */
     private void watchKeysAfter(KeyAcquisition refused) {
         if (!isWatchingRemainingKeys) {
@@ -169,8 +170,9 @@ final class GroupAcquisition {
     }
 
     /**
-     * Stops waiting, and releases the keys acquired so far. They are released as unreported: the application never saw
-     * them, so a pending {@code lockDelay} must still apply to their next holder.
+     * Stops waiting, and releases the keys acquired so far. The application never learned that it held them. So the
+     * release keeps any {@code lockDelay} that is left from a failed earlier holder, and the next holder still waits
+     * for it.
      */
     private void abort() {
         if (isFinished) {

@@ -68,7 +68,7 @@ public record Key(String text) {
 
     /**
      * The percent-encoded key, as it appears in names in Redis. All bytes outside printable ASCII are encoded, as are
-     * space, {@code %} and {@code #}. In those names, {@code #} introduces the slot.
+     * space, {@code %} and {@code #}. In those names, {@code #} separates the key from the slot number.
      */
     String encoded() {
         return encoded(text);

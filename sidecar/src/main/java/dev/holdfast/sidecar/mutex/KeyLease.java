@@ -38,14 +38,14 @@ import org.jspecify.annotations.Nullable;
 public final class KeyLease implements Grant {
 
     /**
-     * The longest time for which the Redis nodes keep refusing a key after its release. It is limited because no caller
-     * can end that time early.
+     * The maximum {@code keepFor}: how long a key may stay locked in Redis after its holder has released it. There is a
+     * limit because nobody can unlock such a key early.
      */
     public static final Duration MAX_KEEP_FOR = Duration.ofDays(1);
 
     /**
-     * How long a release waits for the observers, which notify the application of the loss before the next holder can
-     * acquire the key.
+     * How long a release waits for the observers to finish. The wait lets them notify the application that it has lost
+     * the key before the next holder can acquire it.
      */
     private static final Duration OBSERVER_TIMEOUT = Duration.ofSeconds(2);
 
@@ -76,7 +76,10 @@ public final class KeyLease implements Grant {
     private Tick renewedAt;
     private Environment.@Nullable Timer deadlineTimer;
 
-    /** Marks the key as acknowledged {@link #RESPONSE_READ_TIMEOUT} after the last response. */
+    /**
+     * Fires {@link #RESPONSE_READ_TIMEOUT} after the last response, and then assumes that the caller has read it and
+     * knows that it holds the key.
+     */
     private Environment.@Nullable Timer acknowledgementTimer;
 
     private Tick lastUsedAt;
@@ -87,7 +90,10 @@ public final class KeyLease implements Grant {
      */
     private boolean isAcknowledged;
 
-    /** Whether the application was granted the whole time until its deadline; see {@link #grantValidityUntilDeadline}. */
+    /**
+     * Whether the key was guaranteed to the application until its renewal deadline, even beyond the current lease in
+     * Redis; see {@link #grantValidityUntilDeadline}.
+     */
     private boolean isGrantedUntilDeadline;
 
     private Optional<EndReason> handOverReason;
@@ -208,9 +214,10 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * Grants the application the whole time until its deadline, for responses that cannot state a shorter validity, as
-     * in the Dapr API. The last part of that time depends on future renewals. If this process stops before the
-     * deadline, the Redis nodes refuse the key until then.
+     * Guarantees the key to the application until its renewal deadline, even if that is beyond the current lease in
+     * Redis. The Dapr API needs this, because its responses cannot state a shorter validity. The guarantee holds only
+     * if later renewals succeed. If this process shuts down before the deadline, the key stays locked in Redis until
+     * then.
      *
      * @return false if the key is no longer held
      */
@@ -221,8 +228,8 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * How long from now the key is certain to be held; zero if it is not held. Unlike {@link #grantValidity()}, this grants
-     * no validity, so no hand-over waits for it.
+     * How long from now the key is certain to be held; zero if it is not held. Unlike {@link #grantValidity()}, this
+     * only reads the time, and does not make a hand-over wait until it has passed.
      */
     public synchronized Duration validFor() {
         if (endReason != null) {
@@ -361,9 +368,9 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * Hands over a resumed, unacknowledged key unless its caller makes contact within one lease duration. The previous
-     * process could not tell whether the caller read its response, and if it did not, the key would be renewed forever.
-     * A caller that relies on the key sends a request within that time, because no response grants more validity.
+     * Hands over a key after a sidecar restart if its caller may not know that it holds the key, and makes no request
+     * within one lease duration. Otherwise a key whose response was lost would be renewed forever. A caller that does
+     * use the key must make a request within that time, because no response guarantees the key for longer.
      */
     private synchronized void handOverUnlessCallerReturns() {
         if (!isAcknowledged && endReason == null) {
@@ -410,8 +417,8 @@ public final class KeyLease implements Grant {
         if (kept.toMillis() > 0) {
             return end(reason, true, () -> lease.releaseAndKeep(kept));
         }
-        // Decide whether the next holder must wait for lockDelay. A query of an application that has exited may still
-        // be running, and rely on validity that this release cuts short.
+        // Decide whether the next holder must wait for lockDelay. It must if the application may have died with a
+        // database query still running, because that query relies on the lock.
         boolean isVanished = isSupervised
                 || (reason == EndReason.STOPPED && lease.promisedFor().isPositive())
                 || reason == EndReason.EXPIRED
@@ -422,8 +429,9 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * How long the Redis nodes keep refusing the key after this process stops. As in Dapr, a key that was locked with
-     * an owner name outlives its pod. Applications that never unlock rely on that to run a job only once per period.
+     * How long the key stays locked in Redis after this process stops. It is zero except for Dapr-style callers, whose
+     * keys stay locked for the whole requested time even if the pod is gone. Applications that never unlock rely on
+     * that to run a job only once per period.
      */
     private synchronized Duration keepForAfterStop() {
         Duration left = isGrantedUntilDeadline ? timeUntilDeadline() : Duration.ZERO;
@@ -433,7 +441,7 @@ public final class KeyLease implements Grant {
     /**
      * Ends the lease unless it has already ended, notifies the observers, and then releases the key on the Redis nodes.
      *
-     * @param hasKeepFor whether the release has a {@code keepFor}
+     * @param hasKeepFor whether the key stays locked in Redis for some time after the release
      */
     private CompletableFuture<ReleaseResult> end(
             EndReason reason, boolean hasKeepFor, Supplier<CompletableFuture<Boolean>> release) {
@@ -446,8 +454,9 @@ public final class KeyLease implements Grant {
             held = validFor().isPositive();
             boolean late = !held && (reason == EndReason.RELEASED || reason == EndReason.STOPPED);
             actualReason = late ? expiryReason() : reason;
-            // Stop saving the lease, so that the next process cannot resume a key whose end was reported. With keepFor,
-            // keep saving: the engine replaces the saved lease with the keepFor, which must not be lost.
+            // Stop saving the lease, so that the next process cannot resume a key whose end was reported. If the key
+            // stays locked after the release, keep saving: the engine then saves that lock period in place of the
+            // lease, and it must survive a restart.
             if (!hasKeepFor) {
                 lease.stopSaving();
             }
@@ -559,15 +568,15 @@ public final class KeyLease implements Grant {
         LOST,
         /** The application held the key for longer than the lock's {@code maxHold}. */
         MAX_HOLD,
-        /** The lock's {@code holders} was lowered, which removed this holder's slot. */
+        /** The lock's maximum number of {@code holders} was lowered, so this holder's slot no longer exists. */
         FEWER_HOLDERS,
         /** The caller is presumed dead, because no application container is running or all have restarted. */
         ABANDONED,
         /** The sidecar is shutting down. */
         STOPPED,
         /**
-         * The sidecar has restarted, and the key was held by a stream, by a caller that has not made contact since, or
-         * in a group that could not be resumed completely.
+         * The key could not be kept after a sidecar restart. Either it was tied to an event stream, or its caller has
+         * not made contact since, or another key of its group could not be resumed.
          */
         RESTARTED;
 

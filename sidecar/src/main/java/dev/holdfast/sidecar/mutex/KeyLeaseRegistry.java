@@ -32,8 +32,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger("mutex");
     /**
-     * A key that was acquired or renewed within this time is not abandoned. The API server may keep reporting a
-     * container as not running for this long after it has started.
+     * How long after its acquisition or renewal a key is kept although no application container seems to be running.
+     * The API server's status can lag this far behind the start of a container.
      */
     private static final Duration ABANDON_GRACE_PERIOD = Duration.ofSeconds(10);
 
@@ -52,8 +52,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     private final Map<String, KeyGroup> groupsById = new ConcurrentHashMap<>();
 
     /**
-     * The lease ids of resumed keys whose streams closed when the previous process exited. They stay held only until
-     * their granted validity ends.
+     * The lease ids of keys that were tied to an event stream of the previous sidecar process. The restart closed those
+     * streams, so the keys stay held only until their granted validity ends.
      */
     private final Set<String> orphanedStreamLeaseIds = ConcurrentHashMap.newKeySet();
 
@@ -203,8 +203,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     }
 
     /**
-     * Creates the initial state of a newly acquired key. A key without {@code autoRenew} starts as acknowledged,
-     * because its deadline releases it even if the caller never learns of it.
+     * Creates the initial state of a newly acquired key. A key without {@code autoRenew} needs no confirmation that the
+     * caller has received the response, because it expires anyway unless the caller renews it.
      */
     KeyResumeState newResumeState(AcquireOptions options, Caller caller, Optional<KeyResumeState.GroupRef> group) {
         return new KeyResumeState(

@@ -35,7 +35,10 @@ record KeyResumeState(
 
     private static final String FORMAT_VERSION = "1";
 
-    /** The format version for a key in a group. It keeps an older sidecar without groups from resuming part of one. */
+    /**
+     * The format version for a key that was acquired together with others. Older sidecars reject this version, which is
+     * intended: they do not know key groups, and might resume only some of a group's keys.
+     */
     private static final String FORMAT_VERSION_WITH_GROUP = "2";
 
     /** A reference to the key's {@link KeyGroup}: the group's lease id and its number of keys. */

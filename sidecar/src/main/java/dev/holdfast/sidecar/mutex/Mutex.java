@@ -131,8 +131,8 @@ public final class Mutex {
      *
      * <p>A {@linkplain Caller.Kind#OWNER Dapr-style caller} cannot renew, so its {@code leaseDuration} may exceed the
      * maximum lease duration. This process then takes a lease of the maximum duration, and renews it until the
-     * requested time has passed. A shorter lease would expire sooner after a failure, which such a caller never learns
-     * about.
+     * requested time has passed. It takes the maximum so that the lease survives a failure for as long as possible,
+     * because such a caller is never told that it has lost the key.
      *
      * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
