@@ -15,8 +15,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects CPU starvation of this sidecar. It measures the timer thread, which does little work but starts all renewals.
- * The kernel reports how long that thread was runnable without running, so a frozen process does not count as starved.
- * Thread-safe.
+ * The measure is the time that this thread spends in the kernel's run queue, waiting for a CPU. A suspended process is
+ * not in that queue, so it does not count as starved. Thread-safe.
  */
 public final class CpuWatch {
 

@@ -16,19 +16,23 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Derives this pod's priority from the state of its containers, and decides when the pod offers its locks to a
- * candidate with a higher priority. A request from the application proves that it is running, so neither decision
- * depends on the API server. The pod's status supplies the remaining information. Thread-safe, and never blocks.
+ * candidate with a higher priority. It reads the pod's status, but also treats any request from the application as
+ * proof that the application is running. So it keeps working while the API server is down. Thread-safe, and never
+ * blocks.
  */
 final class PodPriorityWatch implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    /** How often a holder checks for a better candidate, and for whether its application is still sending requests. */
+    /**
+     * How often this pod, while it holds a lock, checks that its application still sends requests. If the application
+     * is not running, the check also looks for a waiting pod with a higher priority.
+     */
     private static final Duration HOLDER_CHECK_INTERVAL = Duration.ofSeconds(1);
 
     /**
-     * After this many checks without a request from the application, the pod's status is read to detect a crash. By
-     * then, the last validity granted under a default lease is ending.
+     * After this many checks without a request from the application, the pod's status is read to detect a crash. With
+     * the default lease duration, that is about when the validity from the application's last poll runs out.
      */
     private static final int CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ = 8;
 
@@ -42,8 +46,8 @@ final class PodPriorityWatch implements PodWatch {
     private final Runnable yieldLocks;
 
     /**
-     * Whether the application is known to work. Further requests then change nothing, so {@link #onApplicationActivity} skips
-     * the monitor.
+     * Whether the application is known to be running properly. While this is true, {@link #onApplicationActivity} has
+     * no state to update, and avoids synchronization.
      */
     private volatile boolean isKnownToWork;
 

@@ -35,14 +35,15 @@ public final class PodTerminationWatch {
     private static final Duration MAX_KILL_DELAY_AFTER_FORCE_DELETE = Duration.ofSeconds(1);
 
     /**
-     * How long the application may still run after the grace period if its {@code preStop} hook overruns. By then the
-     * sidecar has been killed too, and its leases expire.
+     * How long the application may still run after the pod's grace period if its {@code preStop} hook runs past that
+     * period. The sidecar is killed by then too, so its leases expire instead of being released.
      */
     private static final Duration MAX_KILL_DELAY_AFTER_HOOK_OVERRUN = Duration.ofMillis(2500);
 
     /**
-     * How long past the grace period validity may last if the application's {@code preStop} hook can overrun. It ends
-     * shortly before the kill, so that this process can still release its locks.
+     * How long after the pod's grace period a lock may stay valid if the application's {@code preStop} hook may run
+     * past that period. This is slightly less than the time until the kubelet kills the containers, so that the sidecar
+     * can still release its locks.
      */
     private static final Duration EXTRA_VALIDITY_FOR_HOOK_OVERRUN = Duration.ofMillis(1700);
 
@@ -65,7 +66,10 @@ public final class PodTerminationWatch {
     private @Nullable String initialSidecarImage;
     private boolean hasNewImage;
 
-    /** Whether the pod stays, and its spec names a new sidecar image that can resume the leases. */
+    /**
+     * Whether the sidecar is being replaced in place: the pod is not terminating, and its spec names a new sidecar
+     * image that can resume the leases.
+     */
     private boolean isSidecarReplaced;
 
     private boolean haveContainersFinished;
@@ -152,8 +156,8 @@ public final class PodTerminationWatch {
 
     /**
      * Checks whether only the sidecar container is being replaced, because the pod's spec now names another image that
-     * can resume the leases. Call it after SIGTERM. It is not enough that the pod has not been deleted: the pod of a
-     * finished Job terminates too.
+     * can resume the leases. Call it after SIGTERM. The image must have changed, because the sidecar of a finished Job
+     * also gets SIGTERM without its pod being deleted.
      *
      * @param hasRequestedRestart whether this process has asked the kubelet for a restart, which also counts as a replacement
      * @return a future that does not complete until the API server responds, unless the pod is already known to be
@@ -213,8 +217,9 @@ public final class PodTerminationWatch {
     }
 
     /**
-     * The time from now until the locks may be released. It is what remains of {@link #maxRuntimeAfterSigterm}, but never extends
-     * past the deadline that the Redis nodes were given.
+     * The time from now until the locks may be released. That is when the application must be dead, according to
+     * {@link #maxRuntimeAfterSigterm}. For an application that polls, it is no later than the kill deadline at which
+     * the leases in Redis were set to expire.
      */
     public synchronized Duration timeUntilRelease(Tick sigtermAt, boolean worksWithoutPolling) {
         Duration left = maxRuntimeAfterSigterm(worksWithoutPolling)
@@ -226,8 +231,8 @@ public final class PodTerminationWatch {
     }
 
     /**
-     * How long after SIGTERM the application may still send requests to the sidecar. Zero at the end of an ordinary
-     * grace period.
+     * How long after SIGTERM the application may still send requests to the sidecar. Zero if the pod is terminating
+     * normally, without a forced deletion or an overrunning {@code preStop} hook.
      */
     public Duration servingTimeAfterSigterm() {
         return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY);

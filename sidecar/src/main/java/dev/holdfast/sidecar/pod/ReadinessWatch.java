@@ -18,8 +18,8 @@ public final class ReadinessWatch {
     private static final Duration POD_READ_DELAY_INCREMENT = Duration.ofSeconds(5);
 
     /**
-     * Limits polling to ten minutes in total. If the readiness probe passes only in the holder, a healthy standby never
-     * becomes ready.
+     * Limits polling to ten minutes in total. A limit is needed because some readiness probes pass only in the pod that
+     * holds the lock, so a healthy standby may never become ready.
      */
     private static final int MAX_POD_READS = 15;
 

@@ -29,9 +29,9 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     }
 
     /**
-     * Whether the health port opens before the configuration is read, to catch an early {@code preStop} hook. With {@code
-     * WhenHeld}, no application ends before the first sidecar has started, and the probes of a running application must
-     * not wait while a sidecar restarts.
+     * Whether the health port is bound before the configuration is read, so that an early call of the {@code preStop}
+     * hook is not refused. False with {@code WhenHeld}: there the application cannot exit before the first sidecar has
+     * started, and an early bind would make probes hang while a sidecar restarts.
      */
     static boolean opensHealthPortEarly(Map<String, String> variables) {
         return !Start.WhenHeld.name().equals(variables.get(SidecarVariables.START));
@@ -70,7 +70,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     /** Builds the warning to log when this pod will never acquire a lock, from the given reason. */
     String formatNoLocksWarning(String reason);
 
-    /** Whether the pod campaigns before the first success of its {@code appHealth}. */
+    /** Whether the pod competes for a lock before the lock's {@code appHealth} check has passed for the first time. */
     boolean isHealthyBeforeFirstProbe();
 
     /**

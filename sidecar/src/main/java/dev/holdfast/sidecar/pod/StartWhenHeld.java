@@ -57,7 +57,8 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
             Election next = ordered.get(i + 1);
             // Check the current state, because a resumed lock is already held before its event is delivered.
             next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
-            // A loss cascades: the next election hands over too, and its own event stops the one after it.
+            // Losing a lock hands over the next lock in the order. That lock's own event then does the same for the one
+            // after it.
             ordered.get(i).observe(event -> {
                 switch (event) {
                     case ElectionEvent.Acquired _ -> next.allow(Condition.IN_ORDER, true);
@@ -91,8 +92,9 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
     }
 
     /**
-     * Treats a failure to connect as a starting container. The pod must keep its locks while a container starts or
-     * restarts, because no startup probe checks them again.
+     * Treats a refused connection as a sign that the container is starting, rather than unhealthy. The pod must keep
+     * its locks meanwhile, because the kubelet starts or restarts the container without checking again that they are
+     * held.
      */
     @Override
     public boolean isStartupFailure(Exception probeFailure) {

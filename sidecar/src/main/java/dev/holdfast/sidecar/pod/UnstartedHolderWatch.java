@@ -50,8 +50,8 @@ final class UnstartedHolderWatch implements PodWatch {
     private static final Duration POD_POLL_INTERVAL = Duration.ofSeconds(4);
 
     /**
-     * The time within which the kubelet acts on the last failed liveness probe. A later SIGTERM is not the requested
-     * restart, and may mean that a Job has finished.
+     * How long after the last failed liveness probe a SIGTERM still counts as the restart that this sidecar requested.
+     * A later SIGTERM has another cause, such as a finished Job.
      */
     private static final Duration RESTART_REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
@@ -89,7 +89,7 @@ final class UnstartedHolderWatch implements PodWatch {
         /** Whether all locks are held, and none is being handed over. */
         boolean areAllHeld();
 
-        /** Whether a pod whose priority is above failing is waiting for any of the locks. */
+        /** Whether another pod is waiting for any of the locks, and has a higher priority than {@code FAILING}. */
         CompletableFuture<Boolean> isBetterCandidateWaiting();
 
         /**
@@ -205,8 +205,8 @@ final class UnstartedHolderWatch implements PodWatch {
 
     /**
      * Completes the previous process's restart request: hands over if no container can start any more, and otherwise
-     * lets the pod start. It hands over only if the marker file could be deleted, because with that old restart count a
-     * later process would trust a stale pod status.
+     * lets the pod start. It hands over only if the marker file could be deleted. A later process would otherwise read
+     * the old restart count from that file, and mistake a stale pod status for a current one.
      */
     private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
         restartCountAtRequest = OptionalInt.empty();
