@@ -37,7 +37,8 @@ public final class SavedState {
     /** Opens the lease file. If no directory is configured or it is unusable, this logs why, and nothing is saved. */
     public SavedState(SidecarConfig config, Clock wallClock) {
         this.volumeDirectory = config.stateDirectory();
-        // Prefer the volume: older images support only that, and must find the leases there after an in-place rollback.
+        // Use shared memory only if there is no volume. Older sidecar images read only the volume, and must find the
+        // leases there after an in-place rollback.
         this.sharedMemoryFiles = config.sharedMemoryDirectory()
                 .filter(_ -> volumeDirectory.isEmpty())
                 .map(directory -> new SharedMemoryFiles(directory, config.podUid()));
@@ -76,8 +77,8 @@ public final class SavedState {
     }
 
     /**
-     * Rewrites the lease file if the application has changed it, and returns whether the next process will find the
-     * leases.
+     * Restores the lease file if the application has modified it, which it can in shared memory. Returns whether the
+     * next sidecar process will be able to read the leases.
      */
     public boolean prepareRestart() {
         return savedLeases.map(SavedLeases::repair).orElse(false);

@@ -29,8 +29,8 @@ record SharedMemoryFiles(Path directory, String podUid) {
     private static final String FILE_NAME_PREFIX = ".holdfast-";
 
     /**
-     * The space reserved for each lease. It fits the longest key of a pod with the longest name, on nine Redis nodes or
-     * on three external ones.
+     * The space reserved for each lease in the lease file. It is enough for the longest key and pod name, with nine
+     * Redis nodes that the operator manages or with three external ones.
      */
     private static final int BYTES_PER_LEASE = 2 << 10;
 
@@ -40,7 +40,8 @@ record SharedMemoryFiles(Path directory, String podUid) {
     private static final int MAX_LEASE_FILE_BYTES = 4 << 20;
 
     /**
-     * The age at which another pod's unlocked file is deleted. A sidecar that was down this long has nothing to resume.
+     * The age at which another pod's file is deleted, unless a process has a file lock on it. A sidecar that was down
+     * this long has no leases left to resume.
      */
     private static final Duration ABANDONED_FILE_AGE = Duration.ofHours(1);
 

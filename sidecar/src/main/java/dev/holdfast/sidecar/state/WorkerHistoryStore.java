@@ -19,9 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Persists the worker history of each lock in a file, which lists the locks for which this pod has had a worker, one
- * per line. A standby has no saved lease, so without this file its restarted sidecar would acquire the lock although
- * the workers have exited. Thread-safe.
+ * Records in a file, one per line, the locks for which this pod has had a worker. After a sidecar restart, this
+ * distinguishes a pod whose workers have all exited, which should leave the lock to other pods, from one that never
+ * uses workers. The saved leases cannot show that, because a standby has none. Thread-safe.
  */
 public final class WorkerHistoryStore {
 
