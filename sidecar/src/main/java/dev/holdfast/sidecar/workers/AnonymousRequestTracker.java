@@ -10,14 +10,18 @@ import java.time.Duration;
 final class AnonymousRequestTracker {
 
     /**
-     * Demand is steady once one request has been open this long, or {@link #MIN_REQUESTS_FOR_STEADY_DEMAND} requests span this time.
+     * How long an application must keep requesting the lock to count as waiting for it. Either one request stays open
+     * this long, or at least {@link #MIN_REQUESTS_FOR_STEADY_DEMAND} requests span this time.
      */
     private static final long STEADY_DEMAND_THRESHOLD_NANOS =
             Duration.ofSeconds(10).toNanos();
 
     private static final int MIN_REQUESTS_FOR_STEADY_DEMAND = 3;
 
-    /** A gap this long between requests ends steady demand. It allows for a script that polls once a minute. */
+    /**
+     * After this long without a request, the application no longer counts as waiting for the lock. It allows for a
+     * script that polls once a minute.
+     */
     private static final long MAX_REQUEST_GAP_NANOS = Duration.ofSeconds(70).toNanos();
 
     private boolean hasSeenRequest;
@@ -38,7 +42,10 @@ final class AnonymousRequestTracker {
         hasSeenRequest = true;
     }
 
-    /** Records the start of a request. A long poll or an event stream counts as demand until {@link #onRequestEnd}. */
+    /**
+     * Records the start of a request. During a long poll or an event stream, the application counts as requesting the
+     * lock until {@link #onRequestEnd}.
+     */
     void onRequestStart(long now) {
         if (requestsInSeries == 0 || hasSeriesEnded(now)) {
             requestsInSeries = 0;
@@ -68,7 +75,8 @@ final class AnonymousRequestTracker {
     }
 
     /**
-     * The time at which the demand will change if no request starts or ends; {@link TermAssignment#NEVER} if it will not.
+     * The time at which the result of {@link #demand} will change if no request starts or ends;
+     * {@link TermAssignment#NEVER} if it will not.
      */
     long nextDemandChangeNanos(long now) {
         if (demand(now) == Demand.STEADY) {

@@ -70,7 +70,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
         return true;
     }
 
-    /** Whether the pod counts as having a worker while its only responsive workers want no further term. */
+    /** Whether a responsive worker counts as available even if it has said that it wants no further term. */
     default boolean countsWorkersThatWantNoTerm() {
         return false;
     }

@@ -16,16 +16,19 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
         this.backOff = backOff;
     }
 
-    /** A shard that no worker wants must still be assigned to one, which then works on it or releases it. */
+    /**
+     * Assigns a new shard to a worker that wants one. If no worker wants one, any worker gets it, because some worker
+     * must either process or release the shard.
+     */
     @Override
     public boolean acceptsNewTerm(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
         return pollRequest.wantsNewTerm() || !workerCoordinator.isTermWantedByOtherWorker(pollRequest.workerId());
     }
 
     /**
-     * Refuses more validity if the worker has not started this shard while a round of an earlier term hangs, and another
-     * pod would take the shard. The shard may have arrived while no other pod accepted any. Without more validity, it
-     * moves like the shard of an unresponsive worker.
+     * Stops extending a shard's validity if its worker has not started on it, and is stuck in the work of an earlier
+     * term. The shard then expires and moves to another pod. This applies only if another pod accepts shards. A stuck
+     * pod can get a shard in the first place while no other pod accepts any.
      */
     @Override
     public boolean mayExtendValidity(
@@ -48,7 +51,9 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
         return TermAssignment.NEVER;
     }
 
-    /** Leaves the roster if another pod is in it, which hands over all shards. */
+    /**
+     * Hands over all shards by leaving the group of pods that share them, unless this pod is the group's only member.
+     */
     @Override
     public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
         if (!assignment.term.isHandingOver() && backOff.tryLeaveRoster()) {

@@ -7,9 +7,10 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Keeps shards away from a pod that cannot work on them, as a low priority does for a Leader lock. A pod in a crash
- * loop stays in the roster, whereas a pod without workers leaves it. So if only such pods remain, the one with workers
- * gets the shards. Times are in nanoseconds.
+ * Keeps shards away from a pod that cannot work on them, as a low priority does for a Leader lock. The pods that share
+ * the shards are listed in a roster in Redis. A pod without workers leaves the roster, whereas a pod whose workers keep
+ * crashing stays in it and only declines shards. So if no healthy pod is left, the shards go to a pod that at least has
+ * workers. Times are in nanoseconds.
  */
 final class ShardBackOff {
 
@@ -22,14 +23,15 @@ final class ShardBackOff {
     private static final long MAX_BACKOFF_NANOS = Duration.ofMinutes(10).toNanos();
 
     /**
-     * How long this pod lets other pods go first after a repeated failure. It is long enough for the worker of another
-     * pod that failed earlier to poll and accept shards again.
+     * How long this pod declines shards after a repeated failure, even if the other pods decline them too. This gives
+     * another pod that failed earlier time to poll and accept shards again.
      */
     private static final long PEER_HEAD_START_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long before a failure another pod must have joined for its health to rule out a shared outage. A newer pod
-     * may simply have missed the outage.
+     * How long another pod must have been sharing the shards before this pod's failure, for its health to prove that
+     * the failure is local. A pod that joined later may be healthy only because it missed an outage that affects all
+     * pods.
      */
     private static final long MIN_HEALTHY_PEER_AGE_NANOS =
             Duration.ofSeconds(10).toNanos();
@@ -108,8 +110,8 @@ final class ShardBackOff {
     }
 
     /**
-     * Records that the work on a shard has failed. The shard plan would keep moving the shard straight back from a
-     * healthy pod, so after a repeated failure this pod stops accepting shards; see {@link #acceptsShards}.
+     * Records that the work on a shard has failed. After a repeated failure, this pod stops accepting shards, because
+     * rebalancing would otherwise keep moving the shard back to it from a healthy pod; see {@link #acceptsShards}.
      *
      * @param assignedAtNanos when the shard was assigned to the worker
      */
@@ -180,8 +182,9 @@ final class ShardBackOff {
     }
 
     /**
-     * Leaves the roster for a backoff period, unless this pod is its only member. Called when a request without a
-     * worker id has made the pod acquire a shard that no worker takes. Returns whether the pod has left.
+     * Withdraws this pod from the lock's shards for a backoff period, unless no other pod shares them. Called when a
+     * request without a worker id has made the pod acquire a shard that no worker takes. Returns whether the pod has
+     * left.
      */
     boolean tryLeaveRoster() {
         boolean leaves = host.hasOtherRosterMember(false);
@@ -192,8 +195,9 @@ final class ShardBackOff {
     }
 
     /**
-     * Withdraws an expired report that this pod is failing, and lets the pod rejoin the roster as soon as it has a
-     * worker or no other pod is left. Returns whether the pod is still backing off for lack of a worker.
+     * Ends the states that no longer apply. The pod stops reporting itself as failing once that period is over. A
+     * backoff for lack of a worker ends as soon as the pod has a worker, or no other pod shares the shards. Returns
+     * whether that backoff is still running.
      */
     boolean update(boolean hasWorker) {
         if (failingUntilNanos != 0 && host.now() >= failingUntilNanos) {

@@ -55,7 +55,10 @@ final class TermAssignment {
     Phase phase = Phase.UNASSIGNED;
     long validUntilNanos;
 
-    /** When the term's reservation for its worker ends: one lease after its last poll, or when its work stopped. */
+    /**
+     * Until when the term is reserved for its worker, even if the worker stops polling. That is one lease duration
+     * after the worker's last poll, or earlier if its work is known to have stopped.
+     */
     long reservedUntilNanos;
 
     long assignedAtNanos;
@@ -64,13 +67,15 @@ final class TermAssignment {
     long pollDueAtNanos = NEVER;
 
     /**
-     * The newest worker's sequence number at the time when this term's worker disconnected; {@link #NEVER} if it has
-     * not. Only a worker with a higher number may continue the term as its replacement.
+     * The highest worker sequence number at the moment when this term's worker disconnected, or {@link #NEVER} while it
+     * has not disconnected. Workers are numbered in order of appearance. Only a worker that appeared later, such as the
+     * restarted process, may continue the term.
      */
     long lastWorkerSequenceAtDisconnect = NEVER;
 
     /**
-     * When the hand-over would end if it were not extended for a stopping worker; {@link #NEVER} before a hand-over.
+     * The deadline of the hand-over when it began, without any extra time that the worker gets to stop its work;
+     * {@link #NEVER} if no hand-over has begun.
      */
     long unextendedHandOverEndNanos = NEVER;
 

@@ -65,8 +65,8 @@ public class WorkerCoordinator {
     private static final long MAX_POLL_INTERVAL_NANOS = Duration.ofMillis(3400).toNanos();
 
     /**
-     * How long a worker's poll may be overdue before the worker counts as unresponsive. A shard worker gets the same
-     * time to stop the round of a lost shard, and to start that of a new one.
+     * How long a worker's poll may be overdue before the worker counts as unresponsive. A worker of a Shards lock also
+     * has this long to stop working on a shard that it has lost, and to start on a new one.
      */
     static final long WORKER_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
 
@@ -273,7 +273,10 @@ public class WorkerCoordinator {
         };
     }
 
-    /** Whether this worker has kept working under a term that has ended, for longer than {@link #WORKER_GRACE_PERIOD_NANOS}. */
+    /**
+     * Whether this worker is still working under a term that has ended, and has done so for longer than
+     * {@link #WORKER_GRACE_PERIOD_NANOS}.
+     */
     boolean hasHungRound(String id) {
         return hasHungRound(getOrCreateWorker(id));
     }
@@ -313,8 +316,8 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Records whether the program under holdfast-run failed at its last start, which each request of holdfast-run
-     * states. The next {@link #update} reports it.
+     * Records whether the program that holdfast-run supervises failed at its last start. Each request from holdfast-run
+     * carries this flag. The next {@link #update} reports it.
      */
     public void recordSupervisorStartResult(boolean hasFailed) {
         hasFailedToStart = hasFailed;
@@ -339,8 +342,9 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Runs {@link #update} if anonymous requests have changed the demand, or else schedules it for the next change.
-     * Most requests change nothing, and so avoid the cost of an update.
+     * Runs {@link #update} if requests without a worker id have changed how persistently the application requests the
+     * lock. Otherwise it schedules an update for the time of the next such change. Most requests change nothing, and so
+     * avoid the cost of an update.
      */
     private void refreshDemand() {
         long now = host.now();
@@ -352,8 +356,8 @@ public class WorkerCoordinator {
     }
 
     /**
-     * The application's demand for the lock. Anonymous requests count only if the pod has no history of workers,
-     * because otherwise they may be health checks.
+     * How persistently the application requests the lock. Requests without a worker id count only if the pod has had no
+     * worker. In a pod that uses workers, they may just be health checks.
      */
     private Demand currentDemand(Status status) {
         return switch (status) {
@@ -371,9 +375,9 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Whether this pod accepts more shards. It leaves them to other pods while its work crashes, fails or hangs. A
-     * client starts no round while an old round of the same shard still runs, so a shard that returned to a hung round
-     * would not be worked on.
+     * Whether this pod accepts more shards. It leaves them to other pods while its work crashes, fails or hangs. A hang
+     * matters because a client never runs its callback twice at once for the same shard. If the shard came back while
+     * the old call still hangs, nobody would work on it.
      */
     public boolean acceptsShards() {
         return backOff.acceptsShards()
@@ -395,7 +399,7 @@ public class WorkerCoordinator {
         }
     }
 
-    /** Whether this pod has left the shard roster for a backoff period, because no worker took its shards. */
+    /** Whether this pod has temporarily withdrawn from the lock's shards, because none of its workers took them. */
     public boolean isBackingOffWithoutWorker() {
         return backOff.isBackingOffWithoutWorker();
     }
@@ -438,7 +442,8 @@ public class WorkerCoordinator {
     public boolean resign(String id, Optional<ActiveTerm> term) {
         syncAssignments();
         getOrCreateWorker(id).wantsNewTerm |= policy.wantsNewTermAfterResigning();
-        // Knowing the token does not prove ownership, because an older sidecar gave it to all workers of the pod.
+        // Check the worker id, not just the fencing token. Older sidecar versions gave the token to all workers of the
+        // pod.
         Optional<TermAssignment> own = term.map(assignments::get).filter(assignment -> assignment.belongsTo(id));
         own.ifPresent(assignment -> assignment.phase = Phase.ENDED);
         update();
@@ -640,8 +645,8 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Whether this pod has had workers, but now has none that has a term or could take one. A Leader lock's worker that
-     * is still working after its term has ended cannot start another term, so it does not count.
+     * Whether this pod has had workers, but now none of them has a term or could take one. For a Leader lock, a worker
+     * that is still finishing the work of an ended term cannot take one.
      */
     boolean hasNoAvailableWorker() {
         return history != History.NONE

@@ -30,7 +30,8 @@ public interface WorkerHost {
     void checkForStandby(Consumer<Boolean> result);
 
     /**
-     * Whether another pod is in the shard roster. Only for a Shards lock.
+     * Whether another pod is in the shard roster, the list in Redis of the pods that share the lock's shards. Only for
+     * a Shards lock.
      *
      * @param mustAcceptShards whether to count only pods that accept more shards
      */
@@ -48,12 +49,16 @@ public interface WorkerHost {
     void reportFailing(boolean isFailing);
 
     /**
-     * Hands over all shards and leaves the roster. No request makes the pod rejoin for the given time, which replaces
-     * the time of any earlier call. Only for a Shards lock.
+     * Hands over all shards, and removes this pod from the list of pods that share them. For the given time, the pod
+     * does not rejoin even if its application asks for shards. A later call replaces that time, so zero lets it rejoin.
+     * Only for a Shards lock.
      */
     void leaveRosterFor(Duration time);
 
-    /** Notifies the election that the last holdfast-run with {@code --once} has exited. May be called repeatedly. */
+    /**
+     * Called when the last {@code holdfast-run --once} has exited, so that the election stops treating the application
+     * as supervised by holdfast-run. May be called repeatedly.
+     */
     void endSupervision();
 
     void onReport(WorkerReport report);

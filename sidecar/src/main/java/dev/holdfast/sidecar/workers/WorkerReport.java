@@ -24,7 +24,9 @@ public record WorkerReport(
 
     /** Whether this pod has a worker for the lock. */
     public enum Status {
-        /** The pod has no {@link History} of workers, so the sidecar holds the lock on behalf of the whole pod. */
+        /**
+         * The application has not used workers for this lock, so the sidecar holds the lock on behalf of the whole pod.
+         */
         UNUSED,
         /** A worker has a term, or could take one. */
         PRESENT,
@@ -34,7 +36,10 @@ public record WorkerReport(
         ABSENT
     }
 
-    /** The kind of workers that this pod has had for the lock. It is saved across sidecar restarts. */
+    /**
+     * Whether this pod has had workers for the lock, and whether they were one-shot or long-running. It is saved across
+     * sidecar restarts.
+     */
     public enum History {
         NONE,
         /**
@@ -42,7 +47,10 @@ public record WorkerReport(
          * resets the history to {@link #NONE}.
          */
         ONCE,
-        /** At least one worker was not holdfast-run with {@code --once}, so this history is never reset. */
+        /**
+         * The pod has had a long-running worker, which is any worker other than {@code holdfast-run --once}. This value
+         * is never reset.
+         */
         LASTING
     }
 
