@@ -37,18 +37,22 @@ final class ApplicationProbe implements AutoCloseable {
     /** Whether the application is considered to be starting, so that failures are ignored until the next success. */
     private boolean isStarting;
 
-    /** The health that the election currently assumes; null if it has not been determined yet. */
+    /** Whether the election currently treats the application as healthy; null until that has been determined. */
     private @Nullable Boolean lastReportedHealthy;
 
     private int consecutiveFailures;
 
-    /** Under holdfast-run, the fencing token that the last probe saw; 0 if this pod was not leading. */
+    /**
+     * The fencing token at the last probe, or 0 if this pod was not leading. Used only under holdfast-run, where a new
+     * token means that the program was started again.
+     */
     private long lastSeenFencingToken;
 
     private @Nullable Tick programStartingSince;
 
     /**
-     * The fencing token of the term in which the program under holdfast-run has not passed any check yet; otherwise 0.
+     * The current fencing token while the program that holdfast-run has started has not passed its first health check.
+     * It is 0 at all other times.
      */
     private volatile long startingTermToken;
 

@@ -14,7 +14,10 @@ import java.util.stream.Stream;
  * restarted since the key's last use, and otherwise only counts it for a metric. Thread-safe, and never blocks.
  */
 final class OrphanedKeys {
-    /** How long a restarted application has to use a lease id that it saved, before the key is released. */
+    /**
+     * How long after a container restart no key is released. This gives an application that has persisted a lease id
+     * time to use the key again.
+     */
     private static final Duration RECLAIM_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private final KeyLeaseRegistry keyLeaseRegistry;

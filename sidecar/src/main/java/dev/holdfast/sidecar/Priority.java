@@ -30,7 +30,10 @@ final class Priority {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    /** How often an idle holder checks for a pod that is waiting for the lock. */
+    /**
+     * How often this pod checks whether another pod is waiting for the lock, while it holds a lock that its own
+     * application has never requested.
+     */
     private static final long WAITER_CHECK_INTERVAL_NANOS =
             Duration.ofMillis(1500).toNanos();
 
@@ -39,8 +42,8 @@ final class Priority {
     private final Runnable onFlagsChanged;
 
     /**
-     * Whether the application's behavior can lower the priority or cause a hand-over. False with {@code WhenHeld},
-     * where the containers would keep running without the lock.
+     * Whether the pod may lower its priority or hand over because its application crashes or does not request the lock.
+     * False with the start policy {@code WhenHeld}, because the containers would keep running after a hand-over.
      */
     private final boolean appliesApplicationRules;
 
@@ -90,8 +93,8 @@ final class Priority {
     }
 
     /**
-     * Records whether the pod has ever been ready. Until the first call it is assumed to have been, because the API
-     * server may be down.
+     * Records whether the pod has ever been ready. Until the first call, the pod counts as having been ready, so that
+     * an API server outage does not lower its priority.
      */
     synchronized void setHasBeenReady(boolean hasBeenReady) {
         wasNeverReady = !hasBeenReady;
@@ -128,23 +131,25 @@ final class Priority {
     }
 
     /**
-     * The highest priority that this pod can have while it is unreachable. It gets no traffic then, so with
-     * {@code exposure} it counts as failing. Without {@code exposure} it may still work, so it ranks above an idle pod.
+     * The highest priority that this pod can have while Kubernetes cannot reach it. Such a pod gets no Service traffic,
+     * so it counts as failing if the lock routes traffic to its holder ({@code exposure}). Otherwise it can still work,
+     * and counts as degraded, which ranks above idle.
      */
     private Standing maxPriorityWhileUnreachable() {
         return hasIdleCondition(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
     }
 
     /**
-     * The flags that the pod's condition reports to the operator and the kubectl plugin. This method takes no monitor.
+     * The status flags that this lock's pod condition reports to the operator and the kubectl plugin. This method is
+     * not synchronized, so it can be called while holding any other monitor.
      */
     Set<Flag> flags() {
         return flags;
     }
 
     /**
-     * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, where a
-     * standby's readiness is meaningless.
+     * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, because a
+     * standby runs no program there, so its readiness says nothing.
      */
     synchronized boolean isIdleUntilReady() {
         return hasIdleCondition(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
@@ -155,7 +160,8 @@ final class Priority {
     }
 
     /**
-     * Whether this pod's application is steadily waiting for the lock, so that an idle holder should hand over to it.
+     * Whether this pod's application keeps requesting the lock. If so, a holder whose application has never requested
+     * the lock should hand it over to this pod.
      */
     private boolean isWaitingForLock() {
         return hasIdleCondition(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
@@ -173,8 +179,8 @@ final class Priority {
             return Standing.FAILING;
         }
         if (podPriority == Standing.STARTING) {
-            // A pod that already waits for the lock but still counts as starting has crashed before. It must
-            // nevertheless rank above an idle pod.
+            // If the application is requesting the lock but the pod still counts as starting, it has crashed recently.
+            // It must still rank above a pod whose application has never requested the lock.
             return isWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
         }
         if (isIdleUntilRequested() || isIdleUntilReady()) {
@@ -211,8 +217,9 @@ final class Priority {
     }
 
     /**
-     * Schedules a check for a waiting pod if this pod is an idle holder. The checks of all locks are aligned to the
-     * same instants, so that the process wakes up only once per interval.
+     * Schedules a check for another pod that is waiting for the lock, if this pod holds the lock but its application
+     * has never requested it. The checks of all locks are aligned to the same instants, so that the process wakes up
+     * only once per interval.
      */
     private synchronized void scheduleWaiterCheck() {
         if (!isWaiterCheckPending && idleTerm().isPresent()) {
@@ -225,8 +232,9 @@ final class Priority {
     }
 
     /**
-     * Hands over to the waiting pod that the check has found, if any. The hand-over names that pod as the successor,
-     * because an idle pod with an older sidecar also has the highest priority.
+     * Hands over to the waiting pod that the check has found, if any. The hand-over names that pod as the successor.
+     * Priority alone might select the wrong pod, because older sidecar versions report the highest priority even if
+     * their application has never requested the lock.
      */
     private synchronized void onWaiterCheckResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> idleTerm()
@@ -237,8 +245,9 @@ final class Priority {
     }
 
     /**
-     * Confirms and logs the hand-over of an idle term. Returns false if the term is no longer idle: the application may
-     * have requested the lock since the check, and started to work.
+     * Checks again, just before the hand-over, that the application has never requested the lock, and logs the
+     * hand-over. Returns false to cancel it, because the application may have requested the lock and started to work
+     * meanwhile.
      */
     private boolean confirmIdleHandOver(String successor) {
         if (idleTerm().isEmpty()) {

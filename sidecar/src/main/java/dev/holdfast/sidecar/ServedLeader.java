@@ -74,9 +74,9 @@ final class ServedLeader implements ServedLock {
     }
 
     /**
-     * Starts campaigning. With a health check, this pod campaigns only after the first success, unless the application
-     * cannot start before the pod holds the lock. A resumed lease is kept until the check reaches its usual failure
-     * threshold.
+     * Starts competing for the lock. If the lock has a health check, the pod first waits for that check to pass. It
+     * does not wait if the application starts only once the lock is held, or if a lease was resumed after a sidecar
+     * restart. In those cases, the application counts as healthy until the check reaches its failure threshold.
      */
     @Override
     public synchronized void start() {
@@ -95,7 +95,8 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void applyConfigChange(LockConfig before, LockConfig updated) {
         config = updated;
-        // Suspending starts no hand-over. The operator requests that, because it knows which holders may be asked.
+        // Pausing the lock does not make this pod hand it over. The operator sends a separate request for that, because
+        // only it knows when a hand-over would not just pass the lock to another pod.
         election.suspend(updated.suspend());
         preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setIdleUntil(updated.idleUntil());

@@ -32,8 +32,8 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
     default void stopAcquiring() {}
 
     /**
-     * Removes this pod from the lock's shard roster. Call it before the {@link #elections} stop, so that each shard
-     * knows its successor when it is released.
+     * Removes this pod from the shard roster, the list in Redis of the pods that share the lock's shards. Call it
+     * before the {@link #elections} stop, so that the next owner of each shard is known when the shard is released.
      *
      * @return a future that completes when the roster is updated, or at once if the lock has no roster
      */

@@ -92,7 +92,10 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 });
     }
 
-    /** Gives each Shards lock an offset, so that the total number of shards is balanced across the pods. */
+    /**
+     * Gives each Shards lock a different starting offset for its round-robin assignment of shards, so that the same
+     * pods do not get the extra shards of every lock.
+     */
     private static void balanceAcrossLocks(List<Shards> locks) {
         int earlier = 0;
         for (Shards lock : locks) {
@@ -172,7 +175,10 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .findAny();
     }
 
-    /** Starts to hand over all locks and shards. The future completes when every {@link ServedLock#leaveRoster} has. */
+    /**
+     * Starts to hand over all locks and shards. The future completes when this pod is no longer listed in Redis as a
+     * member of any Shards lock.
+     */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
         CompletableFuture<Void> gone = CompletableFuture.allOf(
                 all.stream().map(ServedLock::leaveRoster).toArray(CompletableFuture[]::new));

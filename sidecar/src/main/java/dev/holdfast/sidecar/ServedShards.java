@@ -44,7 +44,8 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
         }
         shards.setHandOverTimeout(updated.handOverTimeout());
         shards.expectResize(updated.pendingShardCount() > 0);
-        // Resize before lifting a pause. Otherwise the pod would briefly rejoin with the old shard count.
+        // Resize before unpausing the lock. Otherwise the pod would briefly compete for shards with the old shard
+        // count.
         shards.resize(updated.shardCount());
         shards.suspend(updated.suspend());
         confirmResize.accept(updated.pendingShardCount());

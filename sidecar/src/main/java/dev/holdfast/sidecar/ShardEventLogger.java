@@ -10,8 +10,8 @@ import org.slf4j.event.Level;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * Logs each shard that this pod acquires or loses, and each change of its participation in the lock. A Redis failure
- * affects all shards at once, so it is logged only once. Thread-safe.
+ * Logs each shard that this pod acquires or loses, and when it joins or leaves the pods that share the shards. A Redis
+ * failure affects all shards at once, so it is logged only once. Thread-safe.
  */
 final class ShardEventLogger {
 

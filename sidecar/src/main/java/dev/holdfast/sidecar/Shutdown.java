@@ -50,15 +50,22 @@ record Shutdown(
     /** The approximate time from this process's exit until the kubelet reports that the pod has terminated. */
     private static final Duration KUBELET_REPORT_DELAY = Duration.ofSeconds(1);
 
-    /** How long a shutdown waits for the Redis nodes after the releases. */
+    /**
+     * How long shutdown waits for outstanding Redis requests, such as lock releases, before it closes the connections.
+     */
     private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(2);
 
-    /** How long shutdown waits for this pod to be removed from the shard rosters. Failing that, its entries expire. */
+    /**
+     * How long shutdown waits for Redis to remove this pod from the member lists of its Shards locks. After a timeout,
+     * the pod's entries expire by themselves.
+     */
     private static final Duration ROSTER_LEAVE_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration INITIAL_POD_POLL_DELAY = Duration.ofMillis(100);
 
-    /** How long a sidecar restart waits for each standby election to leave the lock's wait queue. */
+    /**
+     * How long the sidecar waits, before a restart, to leave the Redis wait queue of each lock that it does not hold.
+     */
     private static final Duration QUEUE_LEAVE_TIMEOUT = Duration.ofMillis(100);
 
     /**
@@ -89,8 +96,9 @@ record Shutdown(
     }
 
     /**
-     * Asks the API server whether only the sidecar container is being replaced. A CPU-starved process needs seconds for
-     * one request, so the wait is extended unless a request has failed or leases are not saved.
+     * Asks the API server whether only the sidecar container is being replaced. If there is no response in time, it
+     * waits a few more seconds, because a CPU-starved process can be that slow. It skips the extra wait if a request
+     * has failed, or if no leases are saved for the next process.
      */
     private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasRequestedRestart, Tick sigtermAt) {
         long failures = pod.failedRequestCount();
@@ -111,7 +119,8 @@ record Shutdown(
 
     /**
      * Prepares the held leases to be resumed by the next sidecar process. It releases nothing, and leaves the pod
-     * conditions of held locks unchanged. It closes no engine, because that would end the saved leases.
+     * conditions of held locks unchanged. It does not close the {@link Redlock} engines, because the next process could
+     * then not resume their leases.
      */
     private void prepareSidecarRestart() {
         // Stop acquiring. A lock acquired now would sit unused until the next sidecar starts, although another pod
@@ -127,10 +136,10 @@ record Shutdown(
     }
 
     /**
-     * Starts to hand over everything, and asks the API server whether the application has exited. If it has, all locks
-     * are released at once, except that {@code lockDelay} can keep them for their remaining validity. Otherwise this
-     * process keeps serving the application until the last granted validity has ended and the kubelet has killed the
-     * application. The Redis nodes are given that deadline, in case this process dies earlier.
+     * Hands over all locks, shards and keys. If the API server reports that the application has exited, they are
+     * released at once, or after {@link #releaseDelay} for a lock with a {@code lockDelay}. Otherwise this process
+     * keeps serving the application until its granted validity has ended and the kubelet has killed it. The leases in
+     * Redis are set to expire at the time of that kill, in case this process dies first.
      */
     private void handOverAll(Tick sigtermAt) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
@@ -173,8 +182,8 @@ record Shutdown(
     }
 
     /**
-     * Whether validity that was granted before the pod's deletion lasts until after the kubelet is expected to report
-     * the pod's termination. Always false while this pod holds keys.
+     * Whether the application was guaranteed a lock or shard beyond the time at which the kubelet is expected to report
+     * the pod as terminated. Always false while this pod holds keys of a Mutex lock.
      */
     private boolean validityOutlastsPod() {
         Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_REPORT_DELAY);
@@ -183,9 +192,9 @@ record Shutdown(
     }
 
     /**
-     * Serves the application's last requests, and then lets the process exit without releasing its leases. Only the
-     * kubelet knows when the application is dead, and it reports that only after the sidecar has exited too. The
-     * operator then releases the leases, so exiting early hands them over sooner than waiting for the kill.
+     * Serves the application's last requests, and then lets the process exit without releasing its leases. The operator
+     * releases them once the kubelet reports the application as dead. The kubelet reports that only after the sidecar
+     * has exited too, so an early exit speeds up the hand-over.
      */
     private void serveLastRequests(Tick sigtermAt) {
         log.info(
@@ -214,9 +223,9 @@ record Shutdown(
 
     /**
      * How long to delay the release after the application has exited without resigning: the remaining validity or
-     * {@code lockDelay}, whichever is shorter. A query that it sent may still be running and rely on that validity.
-     * Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for minutes in each
-     * rollout.
+     * {@code lockDelay}, whichever is shorter. A database query that the application sent may still be running, and
+     * rely on the lock. Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for
+     * minutes in each rollout.
      */
     private static Duration releaseDelay(Election election) {
         return Collections.min(

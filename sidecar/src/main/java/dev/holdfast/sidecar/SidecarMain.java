@@ -111,8 +111,9 @@ public final class SidecarMain {
     private final ConfigWatch configWatch;
 
     /**
-     * The sidecar's HTTP API, set only if a requested hand-over must wait until the application requests the lock or
-     * follows its events. That is the case when only the application itself can stop its work after a hand-over.
+     * The API server through which requested hand-overs are delayed; empty if they start at once. A hand-over is
+     * delayed if only the application itself can stop its work. It then waits until the application polls the lock or
+     * follows its events, and so would notice the loss.
      */
     private volatile Optional<ApiServer> apiForDelayedHandOvers = Optional.empty();
 
@@ -165,8 +166,8 @@ public final class SidecarMain {
                 WaitForLocksCommand.await(SidecarConfig.healthPort(System.getenv()));
                 return;
             }
-            // Install the handler only now. If a signal ended the wait above with exit code 0, the application would
-            // start without its locks.
+            // Install the shutdown hook only after the init container's wait above. The hook exits with code 0, which
+            // would complete the init container and let the application start without its locks.
             AtomicReference<Runnable> onSignal = installShutdownHook();
             PreboundSocketTransport sockets = PreboundSocketTransport.open(
                     SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
@@ -202,8 +203,8 @@ public final class SidecarMain {
     }
 
     /**
-     * The address of the health port, which receives the {@code preStop} hook, if that port is bound before the
-     * configuration is read; otherwise empty.
+     * Returns the health server's address if it should be bound before the configuration is read; otherwise empty.
+     * Binding early keeps an early call of the {@code preStop} hook from being refused.
      */
     private static Optional<InetSocketAddress> earlyHealthAddress(Map<String, String> variables) {
         return variables.containsKey(SidecarVariables.HEALTH_ADDRESS) || !StartPolicy.opensHealthPortEarly(variables)
@@ -230,7 +231,7 @@ public final class SidecarMain {
                 .setInternalBlockingPoolSize(1)
                 .setBlockedThreadCheckInterval(BLOCKED_THREAD_CHECK_INTERVAL_SECONDS)
                 .setBlockedThreadCheckIntervalUnit(TimeUnit.SECONDS)
-                // Otherwise Vert.x needs a writable directory, and the container has none.
+                // Disable Vert.x's file cache. It needs a writable directory, and the container has none.
                 .setFileSystemOptions(new FileSystemOptions()
                         .setClassPathResolvingEnabled(false)
                         .setFileCachingEnabled(false));
@@ -420,8 +421,8 @@ public final class SidecarMain {
     private void onKillDeadlineKnown(Duration left) {
         enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
         locks.all().forEach(ServedLock::stopAcquiring);
-        // Schedule the release only for an application that polls. One that may work without polling keeps its locks
-        // until SIGTERM, the only proof that the kubelet is killing it.
+        // Schedule the release only if the application polls, and so stops when its validity ends. Any other
+        // application keeps its locks until the sidecar gets SIGTERM, the only proof that the kubelet is killing it.
         if (!startPolicy.mayWorkWithoutPolling()) {
             enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {

@@ -9,8 +9,9 @@ import java.util.Collection;
 import java.util.Optional;
 
 /**
- * Delays the application's start until the sidecar has reached a quorum of each node set. The API listens before that,
- * and would respond to an early request with status 503. Thread-safe.
+ * Delays the application's start until the sidecar is connected to a quorum of each Redis node set, but for at most 15
+ * seconds. Without the delay, the application's first requests could fail with status 503, because the API listens
+ * before Redis is connected. Thread-safe.
  */
 final class StartupQuorumGate {
 

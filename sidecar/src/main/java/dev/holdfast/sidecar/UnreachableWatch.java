@@ -15,21 +15,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches one node set for the operator's mark that Kubernetes cannot reach this pod, and then offers the pod's Leader
- * locks to other pods.
+ * Offers this pod's Leader locks to other pods when the operator reports that Kubernetes cannot reach this pod. The
+ * operator reports that by writing an entry for each lock, called a mark, to Redis. Each instance watches one node set.
  *
  * <p>When a Kubernetes node loses the API server, its pods get no traffic and no hand-over requests. A sidecar cannot
  * distinguish that from an outage of the API server, during which the holder must keep the lock. The operator can, and
- * notifies the sidecar through Redis. A pod without a mark only subscribes, and does not poll. Thread-safe, and never
- * blocks.
+ * notifies the sidecar through Redis. The watch subscribes to changes, and polls Redis only while the pod is marked.
+ * Thread-safe, and never blocks.
  */
 final class UnreachableWatch {
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     /**
-     * How often a marked pod rereads its marks and offers its locks. The first offer also waits this long, so that a
-     * pod whose last report was only delayed by a backoff has time to send it.
+     * How often a pod that the operator has marked as unreachable checks whether it still is, and offers its locks to
+     * other pods. The first offer also waits this long, which gives a pod that was only backing off time to resend its
+     * status to the API server.
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -38,7 +39,10 @@ final class UnreachableWatch {
     private final Environment environment;
     private final Map<String, Priority> priorityByLock;
 
-    /** The locks that the operator has marked, each with a future that completes at the API server's next response. */
+    /**
+     * The locks for which the operator has marked this pod as unreachable. Each future completes when the API server
+     * has responded to this pod again.
+     */
     private final Map<String, CompletableFuture<?>> apiResponseByMarkedLock = new HashMap<>();
 
     private boolean isPolling;
@@ -66,8 +70,9 @@ final class UnreachableWatch {
     }
 
     /**
-     * Reads the names of the marked locks; the result is empty without a quorum. It is delivered on a timer thread,
-     * because the engine's callbacks must not wait for monitors.
+     * Reads from Redis the names of the locks for which this pod is marked as unreachable. The result is empty without
+     * a quorum. The callback runs on a timer thread, because it is synchronized and the engine's threads must not
+     * block.
      */
     private void readMarks(Consumer<Optional<Set<String>>> onRead) {
         unreachableMarks.enlist(
@@ -85,8 +90,8 @@ final class UnreachableWatch {
                         .log("the operator cannot reach this pod through Kubernetes, so other pods go first;"
                                 + " check the kubelet, and the connection to the API server");
             } else if (response != null && response.isDone() && !markedLocks.contains(lock)) {
-                // The mark also disappears when Kubernetes forgets the pod, so recovery also requires a response from
-                // the API server.
+                // A missing mark does not prove that the pod is reachable, because the mark also disappears when the
+                // Pod object is deleted. So the API server must have responded too.
                 apiResponseByMarkedLock.remove(lock);
                 priority.setUnreachable(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");

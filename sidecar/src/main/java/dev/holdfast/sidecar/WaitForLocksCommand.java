@@ -9,9 +9,9 @@ import java.time.Duration;
 import org.slf4j.LoggerFactory;
 
 /**
- * The command that the init container {@code holdfast-wait} runs. It repeats the request of the sidecar's startup probe
- * until that succeeds, because a restarted kubelet may wrongly count the probe as passed. It never fails, because that
- * would fail a Job.
+ * The command that the init container {@code holdfast-wait} runs. It polls the sidecar's startup endpoint until the pod
+ * holds its locks. The startup probe alone is not enough, because a restarted kubelet may wrongly count it as passed.
+ * The command retries forever, because a failed init container would fail a Job.
  */
 final class WaitForLocksCommand {
 

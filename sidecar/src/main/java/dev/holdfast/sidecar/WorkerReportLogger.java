@@ -7,8 +7,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs the changes in a lock's workers that make this pod yield to other pods, and the return of its workers. Use it on
- * the event loop only.
+ * Logs when a lock's workers crash repeatedly, fail to start or are all gone, which makes this pod yield to other pods.
+ * Also logs when a worker is back. Use it on the event loop only.
  */
 final class WorkerReportLogger {
 
