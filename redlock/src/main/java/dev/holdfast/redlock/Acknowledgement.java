@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param sentAt when the request was sent
  * @param validityNanos for how many nanoseconds after {@code sentAt} the vote counts
- * @param voter the server that voted; null unless the nodes are external
+ * @param voter the server that voted; null if Holdfast manages the Redis nodes itself
  */
 record Acknowledgement(
         Tick sentAt, long validityNanos, @Nullable Voter voter) {}

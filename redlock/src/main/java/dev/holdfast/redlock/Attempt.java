@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Attempt {
 
-    /** The state of this attempt on one node. */
+    /** The state of this attempt to acquire the lock on one Redis node. */
     private enum Vote {
         PENDING,
         GRANTED,
@@ -164,8 +164,8 @@ final class Attempt {
     }
 
     /**
-     * Repeats the acquire request once on a node that still had the record of an ended attempt of this process. The
-     * release of that record has just been queued, and reaches the node first.
+     * Repeats the acquire request, at most once, on a node that refused it because of a stale lock record from this
+     * process's own earlier attempt. The release of that record has just been queued, and reaches the node first.
      */
     private void retryAfterLeftoverRelease(int node, Tick now) {
         if (decided || retriedNodes.get(node)) {
@@ -177,7 +177,8 @@ final class Attempt {
     }
 
     /**
-     * Records a node's acknowledgement. Once the lock is acquired, the lease decides whether a late one still counts.
+     * Records that a Redis node has granted the lock or committed the token. If the lock is already acquired, the lease
+     * records it instead, and ignores it if the lease has ended or expired.
      */
     private void acknowledge(int node, Tick sent, Tick now) {
         if (lease == null) {
@@ -201,7 +202,8 @@ final class Attempt {
         int committed = countVotes(Vote.COMMITTED);
         if (committed >= quorum) {
             long remaining = claim.remainingValidityNanos(now, quorum);
-            // A replaced server must not be among those that store the token.
+            // Fail if an external Redis server that voted has since been replaced, because the fencing token must be
+            // stored on a quorum of the current servers.
             if (!claim.sawReplacedServer() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 decided = true;
                 Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), watch);
@@ -215,7 +217,8 @@ final class Attempt {
         int pending = countVotes(Vote.PENDING);
         int possible = committed + pending + countVotes(Vote.GRANTED) + countVotes(Vote.COMMITTING);
         int votesCast = votes.length - faults.size() - pending;
-        // The reason for a refusal is known only when it is clear whether a quorum of nodes votes at all.
+        // Wait until it is certain whether a quorum of nodes will vote at all. That decides whether the caller is told
+        // NoQuorum, or that the lock is taken.
         boolean isReasonKnown = votesCast >= quorum || votesCast + pending < quorum;
         if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isSplit(possible))) {
             releaseAndRefuse(refusal(votesCast, now), now);
@@ -230,8 +233,8 @@ final class Attempt {
     }
 
     /**
-     * Whether the votes are split, so that a quorum would need a node that seems to be down. Without this check, each
-     * contender would wait for the timeout of a frozen node.
+     * Whether competing attempts have split the nodes' votes, so that this one could reach a quorum only with a node
+     * that seems to be down. The attempt then gives up at once, instead of waiting for that node's timeout.
      */
     private boolean isSplit(int possible) {
         int unlikely = 0;
@@ -242,8 +245,9 @@ final class Attempt {
     }
 
     /**
-     * Builds the result for a quorum whose votes came too late, or included a replaced server. It is {@code NoQuorum},
-     * because no other process holds the lock, and the caller must not skip its work as if one did.
+     * Builds the result of an attempt that reached a quorum but cannot use it, because it took too long or one of the
+     * servers was replaced. The result is {@code NoQuorum}, not {@code HeldByAnother}: no other process holds the lock,
+     * so the caller must not assume that another one does the work.
      */
     private Acquisition invalidQuorumResult(Tick now) {
         String reason = claim.sawReplacedServer()
@@ -296,7 +300,10 @@ final class Attempt {
         return refusal(engine, watch, watchedSince, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
-    /** Returns why the lock is unavailable (held or kept), if the observations since {@code from} show a reason. */
+    /**
+     * Returns why the lock is unavailable: another process holds it, or it is still blocked after
+     * {@link Lease#releaseAndKeep}. Empty if the observations since {@code from} show neither.
+     */
     static Optional<Acquisition> refusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
                 watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));

@@ -11,14 +11,14 @@ import java.util.function.BooleanSupplier;
 final class AttemptLimiter {
 
     /**
-     * The limit of attempts in flight. A connection has at most two calls of 64 requests in flight, so more attempts
-     * would only wait in its queue.
+     * The limit of attempts in flight. A connection to Redis has at most two script calls in flight, with 64 requests
+     * each, so further attempts would only wait in the connection's queue.
      */
     static final int MAX_ATTEMPTS_IN_FLIGHT = 128;
 
     /**
-     * Queued attempts of contenders that have been waiting for their lock. They go first, because the lock is free
-     * meanwhile.
+     * Queued attempts of contenders that have already waited for their lock. They start before the first attempts of
+     * new contenders, because their lock has become free and stays unused until they run.
      */
     private final Queue<BooleanSupplier> queuedWaiterAttempts = new ArrayDeque<>(0);
 

@@ -11,10 +11,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The identity and the votes of one acquisition on the Redis nodes. It has an attempt id that is never reused, the
- * sequence number of its last request, and each node's last acknowledgement. It builds the requests, and releases the
- * lock. A successful {@link Attempt} passes it on to the lease. Outside of engine tasks, call only the read-only
- * methods and {@link #setMinReservationMillis}.
+ * One acquisition of a lock as the Redis nodes know it, from the first acquire request to the release. It has an
+ * attempt id that is never reused, the sequence number of its last request, and each node's last acknowledgement. It
+ * builds the requests, and releases the lock. A successful {@link Attempt} passes it on to the lease. Outside of engine
+ * tasks, call only the read-only methods and {@link #setMinReservationMillis}.
  */
 final class Claim {
 
@@ -36,10 +36,10 @@ final class Claim {
     private final AtomicLong lastSequenceNumber = new AtomicLong();
     private boolean sawReplacedServer;
 
-    /** The nodes that may have stored this claim, and therefore need its release. */
+    /** The Redis nodes that may have stored a lock record for this acquisition, and therefore need a release. */
     private final BitSet possiblyStoredNodes = new BitSet(0);
 
-    /** The nodes that did not respond to a request of this claim, and may still execute it at any time. */
+    /** The Redis nodes that did not respond to a request of this acquisition, and may still execute it at any time. */
     private final BitSet inDoubtNodes = new BitSet(0);
 
     /** The {@code keepFor} duration: how long the nodes refuse the lock after the release. */
@@ -163,7 +163,10 @@ final class Claim {
         return cancels;
     }
 
-    /** Cancels the acknowledgements of servers that the voter shows as replaced. Returns whether there were any. */
+    /**
+     * Cancels the acknowledgements of external Redis servers that have been replaced, according to the member list that
+     * came with this voter's reply. Returns whether there were any.
+     */
     private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < all.length; node++) {
@@ -180,8 +183,9 @@ final class Claim {
     }
 
     /**
-     * Whether the membership that {@code witness} records invalidates the vote of {@code server}. If the witness has
-     * itself been replaced, its records are outdated, so an older member in them is ignored.
+     * Whether the vote of {@code server} is void, because {@code witness} lists a different server for the same node
+     * index. There is one exception: if the witness lists an older server and has itself been replaced, its list is
+     * merely outdated.
      */
     private boolean showsReplaced(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
@@ -209,12 +213,12 @@ final class Claim {
         return acknowledgements;
     }
 
-    /** The sequence number of this claim's last request. */
+    /** The sequence number of the last request that was built for this acquisition. */
     long lastSequenceNumber() {
         return lastSequenceNumber.get();
     }
 
-    /** Whether a replaced server has acknowledged this claim. */
+    /** Whether an external Redis server that acknowledged this acquisition turned out to have been replaced. */
     boolean sawReplacedServer() {
         return sawReplacedServer;
     }
@@ -246,8 +250,8 @@ final class Claim {
     }
 
     /**
-     * Releases the record that a node reported if it belongs to an ended attempt of this process, and returns whether
-     * it did. See {@link ClaimRegistry#releaseLeftover}.
+     * Releases the lock record that a node reported, if an earlier attempt of this process left it behind. Returns
+     * whether that was the case. See {@link ClaimRegistry#releaseLeftover}.
      */
     boolean releaseLeftover(int node, LockRecord record) {
         return claimRegistry.releaseLeftover(node, lock, slot, record);
@@ -283,8 +287,8 @@ final class Claim {
     }
 
     /**
-     * Runs a task once no later process needs to repeat the release: at once if a quorum has confirmed it, and
-     * otherwise after one lease duration.
+     * Runs a task at once if a quorum has confirmed the release, and otherwise after one lease duration. From then on,
+     * a restarted process would not need to repeat the release.
      */
     void runWhenReleaseSettled(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
@@ -295,8 +299,8 @@ final class Claim {
     }
 
     /**
-     * Builds the first request and the retries of one release. Retries may retain it for a long time, so it references
-     * neither the lease nor the caller.
+     * Builds the first request and the retries of one release. Pending retries may keep this object alive for a long
+     * time. To avoid a memory leak, it references neither the lease nor the caller.
      */
     private final class ReleaseRequestFactory {
         private final long token;
@@ -319,8 +323,9 @@ final class Claim {
         }
 
         /**
-         * Builds the request for this many nanoseconds after the release began. A late retry must not extend
-         * {@code keepFor}, or reserve the lock for an outdated successor.
+         * Builds the release request to send this many nanoseconds after the release began. The elapsed time is
+         * subtracted from {@code keepFor}, so that a retry does not extend it. After one lease duration, the request no
+         * longer reserves the lock for the successor, who may be gone.
          */
         private Request requestAfter(long nanos) {
             long keepFor = keepForMillis - nanos / 1_000_000;
@@ -377,7 +382,8 @@ final class Claim {
 
         private void onReply(int node, Reply reply) {
             switch (reply) {
-                // On a node without this lease, a plain release has nothing to do, but keepFor has not taken effect.
+                // The node did not have this lease. That is fine for a plain release. With keepFor it is a failure,
+                // because the node will not refuse the lock to others.
                 case Reply.Gone _ when keepForMillis > 0 -> failedNodes.set(node);
                 case Reply.Done _, Reply.Gone _ -> confirmedNodes.set(node);
                 case Reply.NoVote _, Reply.Unreachable _ -> failedNodes.set(node);

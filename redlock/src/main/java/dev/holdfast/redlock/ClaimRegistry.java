@@ -24,8 +24,8 @@ final class ClaimRegistry {
     private static final long CROSS_CLUSTER_RESERVATION_MILLIS = 1000;
 
     /**
-     * Marks the id of a waiter whose application is requesting the lock. It ends the part of the id that older versions
-     * do not parse.
+     * The text in a waiter's id which shows that its application is actively requesting the lock. It comes directly
+     * before the holder name, in a part of the id that older versions do not parse.
      */
     private static final String REQUESTING_WAITER_MARKER = ".asking@";
 
@@ -45,16 +45,20 @@ final class ClaimRegistry {
     // Only engine tasks use the fields below.
     private final Set<String> unreleasedAttempts = new HashSet<>();
     /**
-     * Recent attempts that were released as {@link Departure#VANISHED}. A node that still shows one has missed the
-     * release, and gets it again with the same departure.
+     * The ids of recent attempts that were released as not graceful ({@link Departure#VANISHED}). If a node has missed
+     * such a release, the repeated release must also be marked as not graceful, so that the next holder still waits for
+     * {@code lockDelay}.
      */
     private final Map<String, Boolean> vanishedAttempts = new LruMap<>(1024);
     /**
-     * The attempts that this process has resumed from earlier processes. Their other attempts must not be released,
-     * because an application may still rely on them.
+     * The attempt ids of the leases that this process has resumed from an earlier process. It must not release any
+     * other attempt of that process, because an application may still rely on it.
      */
     private final Set<String> adoptedAttempts = new HashSet<>(0);
-    /** The attempts that the next process may have resumed, and that this one must never release. */
+    /**
+     * The attempt ids of the saved leases that were left for the next process to resume after a restart. This process
+     * must never release them.
+     */
     private final Set<String> attemptsLeftToNextProcess = new HashSet<>(0);
     /** The pending release retries, by node index. */
     private final List<ReleaseRetries> releaseRetries;
@@ -113,8 +117,8 @@ final class ClaimRegistry {
     }
 
     /**
-     * Returns a dummy waiter id for counting the waiters ahead of a queue position. It contains no holder name, so it
-     * is never chosen as a successor.
+     * Returns a dummy waiter id, whose rank in a lock's queue is the number of waiters ahead of this position. It
+     * contains no holder name, so a release never reserves the lock for it.
      */
     String rankQueryId(long queuePosition) {
         return zeroPad(queuePosition) + '.' + processId;
@@ -126,8 +130,8 @@ final class ClaimRegistry {
     }
 
     /**
-     * Creates a waiter id that sorts behind all others. It contains no holder name, so it is never chosen as a
-     * successor.
+     * Creates a waiter id that sorts behind all others in a lock's queue. It contains no holder name, so a release
+     * never reserves the lock for this waiter.
      */
     String newLastWaiterId() {
         return "9".repeat(16) + '.' + newId();
@@ -200,10 +204,10 @@ final class ClaimRegistry {
     }
 
     /**
-     * Releases the record if it belongs to an ended attempt of this process. That happens if the node missed the
-     * release, or received it before the acquisition.
+     * Releases a lock record on a node if an ended attempt of this process left it behind. That happens if the node
+     * missed the release, or received it before the acquisition.
      *
-     * @return whether the record is such a leftover
+     * @return whether the record was left behind by such an attempt
      */
     boolean releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
         String id = record.attempt();

@@ -18,17 +18,20 @@ final class CongestionMonitor {
     private static final long MAX_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
-     * A peak delay decays by the elapsed time divided by this number. It decays slowly, because the throttled work
-     * would otherwise bring the congestion back at once.
+     * Controls how fast a node's recorded peak delay decays: it drops by the elapsed time divided by this number. The
+     * decay is slow, because lifting the throttling at once would bring the congestion back.
      */
     private static final int DECAY_DIVISOR = 4;
 
-    /** How long other processes need at most to reconnect and to repeat their releases after a node has recovered. */
+    /**
+     * How long a node counts as recently failed after a failed request. Other processes need at most this long to
+     * reconnect to a recovered node, and to repeat the releases that it missed.
+     */
     private static final long RECOVERY_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
-     * A node with outstanding requests counts as failing after this long without a response. Its request timeouts may
-     * have grown to many times this value.
+     * A node with outstanding requests counts as failing after this long without a response. Waiting for the requests
+     * to time out would be too slow, because their timeouts may have grown to many times this value.
      */
     static final long UNRESPONSIVE_TIMEOUT_NANOS = Duration.ofMillis(500).toNanos();
 
@@ -55,7 +58,8 @@ final class CongestionMonitor {
             from.failedAt = now;
         } else {
             from.awaitingResponseSince = now;
-            // A NoVote reply may be generated locally, so it is no sample of the round trip time.
+            // This process can generate a NoVote reply without contacting the node, so such a reply must not lower the
+            // minimum response time.
             from.minResponseNanos = reply instanceof Reply.NoVote
                     ? from.minResponseNanos
                     : Math.min(from.minResponseNanos, responseNanos);

@@ -4,9 +4,9 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
- * A rate limiter for the attempts or the polls of standbys. It throttles only during {@link CongestionMonitor}, so that the
- * Redis nodes and this process have time for renewals. A process with few locks is seldom throttled. Only engine tasks
- * use it.
+ * A rate limiter for the lock attempts or the polls of standbys. It throttles only while {@link CongestionMonitor}
+ * reports congestion, so that the Redis nodes and this process have time for renewals. A process with few locks is
+ * seldom throttled. Only engine tasks use it.
  */
 final class CongestionThrottle {
 
@@ -31,7 +31,10 @@ final class CongestionThrottle {
         this.periodInDelays = periodInDelays;
     }
 
-    /** Creates the limiter for attempts. Its period is short, because a lock stays free while its attempt waits. */
+    /**
+     * Creates the rate limiter for lock attempts. Its period is shorter than that for polls, because a free lock stays
+     * unused while an attempt is delayed.
+     */
     static CongestionThrottle forAttempts(Engine engine) {
         return new CongestionThrottle(engine, 2);
     }

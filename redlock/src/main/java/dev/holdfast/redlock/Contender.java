@@ -28,8 +28,9 @@ public final class Contender {
 
     /**
      * The wait duration that selects a try-lock like {@link #WHILE_VANISHED}, but waits only if the holder's lease has
-     * already expired by the wall clock. A live holder therefore causes an immediate refusal. If the wall clocks are
-     * skewed, the refusal comes with the holder's next renewal or its release.
+     * already expired by the wall clock. If the holder is alive, the caller is therefore refused at once. If the wall
+     * clocks are skewed, a live holder's lease may look expired. The caller is then refused when that holder next
+     * renews or releases the lock.
      */
     public static final Duration WHILE_OVERDUE = WaitMode.WHILE_OVERDUE;
 
@@ -41,7 +42,10 @@ public final class Contender {
     /** One contender for each slot of the lock, in the order in which they start. */
     private final List<SlotContender> slotContenders;
 
-    /** Resumes a saved lease if this contender comes from {@link Redlock#resume}. {@link #slotContenders} is then empty. */
+    /**
+     * Resumes a lease that an earlier process saved; null unless {@link Redlock#resume} created this contender. If it
+     * is set, {@link #slotContenders} is empty.
+     */
     private final @Nullable LeaseResumption resumption;
 
     private volatile boolean yieldsToOthers;
@@ -90,7 +94,8 @@ public final class Contender {
     public void start() {
         if (resumption != null) {
             resumption.start();
-            // A lower-priority waiter makes no first attempt, so no refusal would start the next slot.
+            // Normally each slot starts when the previous one is refused. A lower-priority waiter joins the queue
+            // without an attempt, so it gets no refusal and must start all slots at once.
         } else if (yieldsToOthers) {
             slotContenders.forEach(slot -> slot.start(Duration.ZERO));
         } else {

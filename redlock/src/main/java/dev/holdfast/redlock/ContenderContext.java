@@ -25,8 +25,9 @@ final class ContenderContext {
     private final Set<Runnable> closeHandlers = new HashSet<>();
 
     /**
-     * The observations of earlier contenders, by slot name. A caller that only retries needs them to detect a crashed
-     * holder, so the cache must cover all keys that callers may try in rotation.
+     * What earlier contenders have observed of each lock, by slot name. A crashed holder is detected by seeing its
+     * record unchanged for a whole lease, so a caller that retries without waiting needs these observations. The cache
+     * must be large enough for all keys that callers try in turn.
      */
     private final Map<String, RecordWatch> cachedWatches = new LruMap<>(8192);
 
@@ -108,8 +109,8 @@ final class ContenderContext {
     }
 
     /**
-     * Makes all waiters poll a node that has just regained its vote. Their last poll may have missed it, and with long
-     * leases the next one is far away.
+     * Makes all waiters poll a Redis node that has just begun to vote again. Their last poll may have got no result
+     * from it, and with long leases the next regular poll is a long time away.
      */
     void pollNodeForAllWaiters(int node) {
         List.copyOf(pollersByWaiterId.values()).forEach(poll -> poll.accept(node));

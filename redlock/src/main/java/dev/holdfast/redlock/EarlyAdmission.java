@@ -13,21 +13,22 @@ import java.util.concurrent.CompletionStage;
 public interface EarlyAdmission {
 
     /**
-     * Reads the lease bound, which must cover every lease granted before this call. It must bypass caches, because
-     * mutual exclusion depends on it.
+     * Reads the lease bound: an upper limit for the duration of every lease that was granted before this call. The
+     * implementation must bypass caches, because mutual exclusion depends on it.
      */
     CompletionStage<Bound> readBound();
 
     /**
-     * Whether a node may be admitted early although too few other nodes can be read. The order of fencing tokens then
-     * depends on wall clocks.
+     * Whether a Redis node may leave its quarantine early although too few other nodes have reported their greatest
+     * fencing token. Its tokens then restart from the wall clock, so their order depends on correct clocks.
      *
      * @param watchedFor how long ago, at least, the node lost its data
      */
     CompletionStage<Boolean> mayUseClock(Duration watchedFor);
 
     /**
-     * The lease bound, which is the minimum length of the quarantine.
+     * An upper limit for the leases in use. A Redis node that has lost its data must stay in quarantine for at least
+     * this long.
      *
      * @param duration the longest quarantine that any lease, including its {@code lockDelay}, or any roster entry has
      *     needed

@@ -27,7 +27,7 @@ final class Engine {
     final Environment environment;
     final SafetyRules rules;
     final int quorum;
-    /** Tracks which server is behind each node's address; empty unless the nodes are external. */
+    /** Tracks which server is behind each Redis node's address; empty if Holdfast manages the nodes itself. */
     final Optional<ExternalServerTracker> servers;
 
     final ValidityLimit validityLimit = new ValidityLimit();
@@ -79,8 +79,8 @@ final class Engine {
     }
 
     /**
-     * Sets the handler that receives the index of a node whose status may have changed, for example after a reply
-     * without a vote.
+     * Sets the handler that receives the index of a Redis node whose status should be checked again, for example
+     * because it was unreachable or refused to vote.
      */
     void onNodeStatusSuspect(IntConsumer task) {
         onNodeStatusSuspect = task;
@@ -178,7 +178,7 @@ final class Engine {
 
     /**
      * Runs code after the current task, outside of the task queue. The code must not block. See
-     * {@link Serial#deferredActions}.
+     * {@link Serial#afterwards}.
      */
     void runAfterTask(Runnable next) {
         assert inTask();
@@ -209,7 +209,9 @@ final class Engine {
 
     /** Sends a request to a node. The reply arrives exactly once, in a separate task. */
     void send(int node, Request request, Consumer<Reply> onReply) {
-        if (isClosed()) { // Fail here, or a release could still reach some nodes together with requests queued earlier.
+        if (isClosed()) {
+            // Fail the request without queueing it. Otherwise a release could still reach some nodes after the close,
+            // together with requests that were queued earlier.
             run(() -> onReply.accept(new Reply.Unreachable("closed")));
             return;
         }
@@ -253,7 +255,8 @@ final class Engine {
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
                 boolean counts = voter.map(all::recordVoterAndCheck).orElse(true) || !isVote;
-                // Unreachable instead of NoVote, because the server has executed the request and needs a release.
+                // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
+                // that server has executed the request, and the caller must still send it a release.
                 deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
                         && !voter.get()
@@ -290,7 +293,10 @@ final class Engine {
                 || request instanceof Request.Enlist;
     }
 
-    /** The server that sent the reply which the current task delivers; empty unless the nodes are external. */
+    /**
+     * Returns the external Redis server that last voted at this node's address; empty if Holdfast manages the nodes.
+     * Inside the callback for a vote, that is the server that sent the vote.
+     */
     Optional<Voter> voter(int node) {
         return servers.isPresent() ? servers.get().lastVoter(node) : Optional.empty();
     }
@@ -329,7 +335,8 @@ final class Engine {
                         lock,
                         () -> run(onPossiblyMissed),
                         change -> run(() -> {
-                            // Ignore a node whose votes do not count, or each of its changes would trigger an attempt.
+                            // Ignore notifications from an external server whose votes do not count. Otherwise each of
+                            // them would trigger a useless attempt to acquire the lock.
                             if (servers.isEmpty()
                                     || servers.get().noVoteReason(node, now()).isEmpty()) {
                                 onChange.accept(change);

@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * One engine's view of {@link SavedLeases}: the leases that it can resume, and those that it currently saves.
- * Thread-safe.
+ * The part of {@link SavedLeases} that belongs to one engine: the leases of earlier processes that it can resume, and
+ * the leases that it currently saves. Thread-safe.
  */
 final class EngineLeaseStore {
 

@@ -19,7 +19,8 @@ public interface Environment {
 
     /**
      * The wall clock in microseconds since 1970, from which fencing tokens start. Mutual exclusion does not depend on
-     * it. The order of tokens depends on it only after the recoveries that {@link NodeStatus#recoveredByClock} counts.
+     * it. The order of tokens depends on it only if a node recovered from a data loss while too few other nodes could
+     * be read; see {@link NodeStatus#recoveredByClock}.
      */
     long wallMicros();
 

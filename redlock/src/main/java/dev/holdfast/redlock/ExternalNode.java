@@ -43,7 +43,7 @@ public interface ExternalNode extends LockNode {
     void change(Change change, Consumer<Boolean> changed);
 
     /**
-     * The identity of a voting server, and the membership that it records.
+     * The identity of a Redis server that has voted, and the list of the node set's members that it stores.
      *
      * @param place the server's node index
      * @param generation identifies the server and its data. It changes when the server loses its data
@@ -51,7 +51,9 @@ public interface ExternalNode extends LockNode {
      */
     record Voter(int place, String generation, Members members) {
 
-        /** This server's own membership entry, which the other servers must also record. */
+        /**
+         * This server's own entry in its member list. Its votes count only if the other servers list the same entry.
+         */
         Member member() {
             Member own = members.memberAt(place);
             return own.generation().equals(generation) ? own : Member.UNRECORDED;
@@ -112,7 +114,10 @@ public interface ExternalNode extends LockNode {
             return new Sight(run, status, new Members(List.of()), Set.of(), Set.of());
         }
 
-        /** Identifies the server and its data, even before it is admitted; empty if the server reported no identity. */
+        /**
+         * Identifies the server and its data, even while it is still in quarantine; empty if the server reported no
+         * identity.
+         */
         String generation() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.generation();
@@ -132,31 +137,33 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * A membership change that one server applies atomically.
+     * A change to one Redis server's member list or to its right to vote, which that server applies atomically.
      *
      * @hidden
      */
     sealed interface Change {
 
         /**
-         * Records a newer member for a node index, by compare-and-set against the expected member. The server keeps a
-         * member that is in use, and never changes its own entry while it votes.
+         * Writes a newer server into the member list at a node index, by compare-and-set against the expected member.
+         * The change is refused if some process has recently used the old member. A server that may vote also refuses
+         * to change its own entry.
          *
          * @hidden
          */
         record Enter(int place, Member expected, Member member) implements Change {}
 
         /**
-         * Admits the server if it still records the expected members. It then also records each inherited member that
-         * is newer than its own entry, because the server that it replaces may have been required to report them.
+         * Ends the server's quarantine so that it may vote, provided that its member list still equals the expected
+         * one. The server also copies each inherited member that is newer than the one in its own list. It takes over
+         * the duty of the server that it replaces to report those members.
          *
          * @hidden
          */
         record Admit(Request.Admit admit, Members expected, Members inherited) implements Change {}
 
         /**
-         * Revokes the vote of this server generation, unless it is in use. The server is then treated as if it had lost
-         * its data.
+         * Revokes the right to vote of the server with this generation, unless some process has recently used it. The
+         * server is then treated as if it had lost its data.
          *
          * @hidden
          */

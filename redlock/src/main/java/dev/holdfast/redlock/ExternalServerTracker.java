@@ -47,8 +47,9 @@ final class ExternalServerTracker {
     }
 
     /**
-     * Whether the next probe must open a new connection. That is due early enough to allow several retries before the
-     * server's votes stop counting.
+     * Whether the next probe must open a new connection, to confirm that the address still leads to the same server.
+     * The server's votes stop counting without a recent confirmation, so this returns true early enough for several
+     * retries.
      */
     boolean needsNewConnection(int node, Tick now) {
         AddressState addressState = addresses.get(node);
@@ -68,7 +69,8 @@ final class ExternalServerTracker {
         addressState.lastProbeResult = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
         probeResults = collectProbeResults();
         for (int each = 0; each < addresses.size(); each++) {
-            // One failed probe does not revoke a vote, because the open connection may still work.
+            // If a probe could not reach the server, keep counting its votes, because the existing connection may still
+            // work.
             if (!(probeResults.probeResultAt(each).status() instanceof Reply.Unreachable)) {
                 addresses.get(each).countedGeneration =
                         probeResults.countedVoter(each).map(Voter::generation).orElse("");
@@ -115,10 +117,10 @@ final class ExternalServerTracker {
         }
     }
 
-    /** This process's view of the server behind one address. */
+    /** What this process knows about the Redis server behind one address. */
     private static final class AddressState {
         private Sight lastProbeResult = Sight.without(new Reply.Unreachable("status not known yet"));
-        /** The generation whose votes count; empty for none. */
+        /** The generation (the id of a server and its data) from which votes are accepted; empty if there is none. */
         private String countedGeneration = "";
 
         private Optional<Voter> lastVoter = Optional.empty();
@@ -127,13 +129,14 @@ final class ExternalServerTracker {
         /** The Redis {@code run_id} of the server process that a new connection last reached. */
         private String runId = "";
 
-        /** When the last probe was sent that reached a server on a new connection. */
+        /** The send time of the last probe that reached a server on a new connection. */
         private @Nullable Tick reachedAt;
 
         private final Map<String, Boolean> earlierRunIds = new LruMap<>(16);
         /**
-         * When an earlier server process last responded again. It is then still running, so the address leads to
-         * several servers, and not to one that has restarted.
+         * When a probe last reached a server process that had already been superseded at this address; null if never.
+         * That process is evidently still running, so the address alternates between several servers. A restart would
+         * never bring an old process back.
          */
         private @Nullable Tick earlierServerReappearedAt;
 

@@ -103,8 +103,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Grants this entire validity, even if it exceeds what the lease currently has left. The excess is safe only if
-     * later renewals succeed.
+     * Lets the application rely on the lock for this entire time, even if the lease currently has less time left. The
+     * excess is safe only if later renewals succeed.
      *
      * @return false if a hand-over has begun, or if the lease {@linkplain Redlock#expireAfter expires} sooner
      * @hidden
@@ -114,8 +114,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Begins a hand-over: from now on, {@link #promise} does not extend the validity already granted. Renewals continue
-     * until the release, even beyond {@code maxHold}.
+     * Begins a hand-over of the lock to another process: from now on, {@link #promise} does not extend the validity
+     * already granted. Renewals continue until the release, even beyond {@code maxHold}.
      *
      * @return a future that completes when the granted validity has expired or the lease has ended. Release the lease
      *     then
@@ -196,8 +196,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Erases the saved lease, so that no later process resumes it. Call it before you report the end of the lease to an
-     * application, if the release only follows afterwards. {@link #releaseAndKeep} is still saved.
+     * Erases the saved lease, so that no later process resumes it. If you tell an application that the lease has ended
+     * before you release it, call this method first. A later {@link #releaseAndKeep} is still saved, so that the next
+     * process can finish it.
      *
      * @hidden
      */
@@ -354,14 +355,14 @@ public final class Lease implements AutoCloseable {
         return state.heldSince();
     }
 
-    /** Counts an acknowledgement that arrives after its attempt was decided. */
+    /** Counts a node's acknowledgement of the acquisition that arrives after a quorum has already granted the lock. */
     void acknowledge(int node, Tick sent, Tick now, LeaseTiming requestedTiming) {
         renewal.acknowledge(node, sent, now, requestedTiming);
     }
 
     /**
-     * Ends the lease as lost or overdue. The release on the nodes follows when the validity granted to the application
-     * has expired.
+     * Ends the lease as lost, or as overdue if its renewals had stopped because of {@code maxHold}. The lock is
+     * released on the Redis nodes only after the validity that was granted to the application has expired.
      */
     void endAsLost() {
         Ending ending = renewal.shouldRenew() ? Ending.LOST : Ending.OVERDUE;
@@ -446,7 +447,10 @@ public final class Lease implements AutoCloseable {
          * waits.
          */
         VANISHED,
-        /** The lease was never delivered to a caller. The next holder waits only if this one had to wait. */
+        /**
+         * The lease was never delivered to a caller, so no work ran under it. The next holder waits for
+         * {@code lockDelay} only if the holder before this one did not release the lock gracefully.
+         */
         UNREPORTED
     }
 }

@@ -36,8 +36,8 @@ final class LeaseFile {
     static final int FORMAT_VERSION = 1;
 
     /**
-     * The maximum file size. All keys of a sidecar fit with the longest note, and two such files fit into the sidecar's
-     * volume.
+     * The maximum file size. It is enough for a sidecar's maximum number of leases, each with a note of the maximum
+     * length. Two files of this size fit into the sidecar's volume.
      */
     static final int MAX_FILE_BYTES = 6 << 20;
 

@@ -90,7 +90,10 @@ final class LeaseRenewer {
         onTimer();
     }
 
-    /** Renews at once when the process announces its exit, so that the nodes store the shortened lease. */
+    /**
+     * Renews at once when the process announces that it will soon exit. This writes a shorter lease duration to the
+     * Redis nodes, so that the next holder can take over sooner.
+     */
     private void renewWithShortenedLease() {
         if (shouldRenew()) {
             renew(engine.allNodes(), _ -> {});
@@ -125,8 +128,8 @@ final class LeaseRenewer {
     }
 
     /**
-     * Reschedules the timer after a change. Just before the lease expires, the timer is already due and must not be
-     * moved.
+     * Reschedules the timer after one of the lease's deadlines has changed. Does nothing if renewals have stopped. It
+     * also does nothing just before the lease expires, because that would postpone the report of the loss.
      */
     void reschedule() {
         Tick now = engine.now();
@@ -326,7 +329,8 @@ final class LeaseRenewer {
                 decide(new Renewal.Lost());
             } else if (acknowledgedCount >= engine.quorum) {
                 boolean hasOtherPeriod = state.timing.renewEvery() != requestTiming.renewEvery();
-                // Switch only now, or the remainder of the shorter lease would be reported as at risk.
+                // Adopt a longer lease duration only after a quorum has acknowledged it. Otherwise the time left of the
+                // old, shorter lease would fall below the new at-risk threshold, and cause a false warning.
                 state.timing = requestTiming;
                 if (hasOtherPeriod) {
                     registerNextRenewal();
@@ -351,7 +355,8 @@ final class LeaseRenewer {
             }
             decided = true;
             onDecided.accept(outcome);
-            // Report only rounds that could have renewed the lease, and that no release has interrupted.
+            // Report the outcome to the metrics only if the round was sent to at least a quorum of nodes, and the lease
+            // has not been released meanwhile.
             if (requestCount >= engine.quorum && !state.isReleased()) {
                 listener.onRenewalDecided(outcome, engine.now().mostSince(sentAt));
             }

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * only paused: the attempt id is the same, and its acknowledgements keep their timestamps, because the clocks belong to
  * the kernel. Thread-safe.
  *
- * <p>This is safe only if the saved state never lags behind what others have seen, which {@link LeaseState} ensures.
+ * <p>This is safe only if each change of the lease is saved before any other thread can see it, which
+ * {@link LeaseState} ensures.
  */
 final class LeaseResumption {
 

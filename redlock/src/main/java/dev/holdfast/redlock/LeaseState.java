@@ -26,7 +26,10 @@ final class LeaseState {
     /** The cap for durations that are added to a clock reading, about 36 years. A longer one could overflow. */
     static final long MAX_DURATION_NANOS = 1L << 60;
 
-    /** The time for a graceful release that is added to an announced expiry. */
+    /**
+     * How long a lease stays valid beyond the process's announced exit time, so that it can still be released
+     * gracefully.
+     */
     private static final long RELEASE_GRACE_NANOS = 500_000_000;
 
     final Claim claim;
@@ -44,9 +47,7 @@ final class LeaseState {
     private volatile GrantedValidity grantedValidity;
     private volatile @Nullable Ending ending;
 
-    /**
-     * The announced expiry: when the lease ends because this process is about to exit; null if no exit is announced.
-     */
+    /** When the lease expires early because this process has announced its exit; null if no exit is announced. */
     private volatile @Nullable Tick announcedExpiry;
 
     private volatile LeaseFile.@Nullable FileEntry fileEntry;
@@ -72,7 +73,7 @@ final class LeaseState {
         fileEntry = loadedLease.fileEntry();
     }
 
-    /** Sets the time from which the lock's {@code maxHoldNanos} counts. */
+    /** Sets the time from which the lock's {@code maxHold} counts. */
     void startMaxHoldAt(Tick since) {
         heldSince = since;
         setMaxHold(claim.lock.maxHold());
@@ -86,7 +87,7 @@ final class LeaseState {
         maxHoldNanos = bound.map(NANOSECONDS::convert).orElse(Long.MAX_VALUE);
     }
 
-    /** Returns the nanoseconds until {@code maxHoldNanos} is reached; 0 or less afterwards. */
+    /** Returns the nanoseconds until the lock's {@code maxHold} is reached; 0 or less afterwards. */
     long nanosUntilMaxHold(Tick now) {
         return maxHoldNanos - now.mostSince(heldSince);
     }
@@ -99,8 +100,8 @@ final class LeaseState {
     }
 
     /**
-     * Returns the nanoseconds for which a quorum's acknowledgements remain valid. Unlike {@link #remainingNanos}, it ignores
-     * an announced expiry, which does not mean that renewals are failing.
+     * Returns the nanoseconds for which a quorum's acknowledgements remain valid. Unlike {@link #remainingNanos}, it
+     * ignores that the lease may expire early for the process's exit, because that is no sign of failing renewals.
      */
     long acknowledgedValidityNanos(Tick now) {
         return isLeftToNextProcess() ? 0 : claim.remainingValidityNanos(now, requiredAcknowledgements);
@@ -120,8 +121,9 @@ final class LeaseState {
     }
 
     /**
-     * Sets and saves the announced expiry, which this process and the next must know before any node does. Returns the
-     * expiry, or null if the next process might read a state without it.
+     * Makes the lease expire shortly after the process's announced exit, and saves that to the lease file. This must
+     * happen before a renewal writes the shorter lease to any Redis node. Returns the expiry, or null if it could not
+     * be saved, in which case the next process might resume the lease without knowing of it.
      */
     private synchronized @Nullable Tick saveAnnouncedExpiry(Tick processEnd) {
         Tick end = engine.rules
@@ -133,8 +135,8 @@ final class LeaseState {
     }
 
     /**
-     * Backdates the acknowledgements for saving, so that they end at the announced expiry. The file has no field for
-     * the expiry, so that every version can read it.
+     * Returns the acknowledgements to save. If the lease expires early for the process's exit, they are backdated so
+     * that they end at that time. This avoids a new field in the file, which older versions could not read.
      */
     private List<@Nullable Acknowledgement> backdateToExpiry(@Nullable Acknowledgement[] all) {
         Tick end = announcedExpiry;
@@ -192,7 +194,8 @@ final class LeaseState {
     }
 
     /**
-     * Extends the granted validity, but only if it has not expired, because the release may begin as soon as it has.
+     * Extends the validity granted to the application. Does nothing if that validity has already expired, because the
+     * release of the lock may then have begun.
      */
     synchronized void extendGrantedValidity(Duration atMost) {
         Tick now = engine.now();
@@ -213,8 +216,8 @@ final class LeaseState {
     }
 
     /**
-     * Saves and then records a grant of validity up to this time. Returns false, and grants nothing, if the next
-     * process would not know of it.
+     * Grants the application validity up to this time, and writes that to the lease file first. Returns false, and
+     * grants nothing, if the file is closed and a restarted process would resume the lease without this grant.
      */
     private boolean saveGrantUntil(Tick moment) {
         GrantedValidity more = grantedValidity.extendedTo(moment);
@@ -276,7 +279,10 @@ final class LeaseState {
         return true;
     }
 
-    /** Erases a saved {@link Lease#releaseAndKeep} as soon as no process has to repeat it. Runs in an engine task. */
+    /**
+     * Erases the file entry of a {@link Lease#releaseAndKeep} once a restarted process would not need to repeat it: at
+     * once if a quorum has confirmed the release, and otherwise after one lease duration. Runs in an engine task.
+     */
     void eraseAfterRelease(boolean isConfirmed) {
         LeaseFile.FileEntry own = fileEntry;
         if (own != null) {

@@ -6,22 +6,24 @@ import java.util.Optional;
 import java.util.SequencedSet;
 
 /**
- * A FIFO queue of this process's waiters for one slot of a lock. Only the first few, the <i>front</i>, join the queue
- * on the Redis nodes. The others send and receive nothing, so the cost of a hand-over does not grow with their number.
+ * A FIFO queue of this process's waiters for one slot of a lock. Only the first four join the queue on the Redis nodes.
+ * The others send and receive nothing, so the cost of a hand-over does not grow with their number.
  *
  * <p>Only engine tasks call its methods, except for {@link #holder()}.
  */
 final class LocalWaitQueue {
 
     /**
-     * How many of a process's waiters join the queue on the Redis nodes. It must exceed {@link QueuedWaiter#RANK_THAT_TRIGGERS_POLL}
-     * by two, so that other processes see that more waiters follow, even while one of these acquires the lock.
+     * How many of a process's waiters for one slot join the queue on the Redis nodes. Other processes must be able to
+     * see that more waiters follow, even while one of these is acquiring the lock. The value must therefore exceed
+     * {@link QueuedWaiter#RANK_THAT_TRIGGERS_POLL} by two.
      */
     static final int MAX_WAITERS_AT_FRONT = 4;
 
     /**
-     * The observations of the lock, shared by all waiters and updated by those at the front. With a watch of its own, a
-     * waiter would start timing a crashed holder only at the front, and might time out before the lease expires.
+     * The observations of the lock, which all local waiters share. Only the waiters in the Redis queue update them.
+     * Without sharing, a waiter would start timing a crashed holder's lease only when it joins that queue, and might
+     * time out before the lease expires.
      */
     final RecordWatch watch;
 
@@ -49,7 +51,10 @@ final class LocalWaitQueue {
     record Key(String slotName, boolean isTryLock) {}
 
     interface Waiter {
-        /** Called when the waiter reaches the front, with the number of this process's waiters that are ahead of it. */
+        /**
+         * Called when the waiter becomes one of the first four in this process, and may join the queue on the Redis
+         * nodes. Receives the number of this process's waiters that are ahead of it.
+         */
         void onReachedFront(int waitersAhead);
     }
 
@@ -87,7 +92,10 @@ final class LocalWaitQueue {
         }
     }
 
-    /** The slot's holder, for the waiters behind the front. Thread-safe. */
+    /**
+     * The slot's holder, for the waiters that have not joined the queue on the Redis nodes and so cannot observe it
+     * themselves. Thread-safe.
+     */
     Optional<Holder> holder() {
         return holder;
     }

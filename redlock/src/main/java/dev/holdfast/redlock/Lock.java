@@ -81,7 +81,8 @@ public record Lock(
     }
 
     /**
-     * One shard of this lock, as a lock with one holder. It has the name of the slot with the same number.
+     * Returns one shard of this lock, as a separate lock with one holder. Shard 0 has this lock's name, and the others
+     * are named {@code name#1}, {@code name#2} and so on, like slots.
      *
      * @hidden
      */
@@ -108,10 +109,11 @@ public record Lock(
     }
 
     /**
-     * The TTL of this lock's entry after a release, in milliseconds; 0 means no expiry. After a graceful release, the
-     * entry has only the last fencing token and a short reservation. It can expire soon, because a node without the
-     * entry uses its greatest token of any lock instead. After any other release, the entry may also record that the
-     * next holder must wait for {@code lockDelay}.
+     * The TTL of this lock's entry on the Redis nodes after a release, in milliseconds; 0 means no expiry. Unless the
+     * lock is permanent, the TTL is short after a graceful release. The entry then holds only a brief reservation and
+     * the last fencing token, and a node without the entry continues from its greatest token of any lock. After any
+     * other release the normal TTL applies, because the entry may record that the next holder must wait for
+     * {@code lockDelay}.
      */
     long entryTtlMillis(Departure departure) {
         return permanent || departure != Departure.IN_ORDER ? entryTtlMillis() : RELEASED_ENTRY_TTL_MILLIS;

@@ -35,8 +35,9 @@ public interface LockNode extends AutoCloseable {
     }
 
     /**
-     * The cause of the last {@link Reply.Unreachable}; empty if it has none, or if the node has responded since. The reply
-     * cannot carry it, because a new component of a released record would break record patterns.
+     * The cause of the last {@link Reply.Unreachable}; empty if it is unknown, or if the node has responded since. The
+     * cause is not part of the reply, because adding a component to that public record would break callers' record
+     * patterns.
      */
     default Optional<FailureCause> failureCause() {
         return Optional.empty();

@@ -16,7 +16,10 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
     /** The value of {@code attempt} if the lock is free. */
     static final String FREE = "-";
 
-    /** The value of {@code attempt} during {@code keepFor}: nobody holds the lock, but the node still refuses it. */
+    /**
+     * The value of {@code attempt} for the period after {@link Lease#releaseAndKeep}: nobody holds the lock, but the
+     * node still refuses it.
+     */
     static final String KEPT = "!";
 
     boolean isFree() {
@@ -31,7 +34,10 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
         return attempt.length() == waiter.length() + 1 && attempt.charAt(0) == '~' && attempt.endsWith(waiter);
     }
 
-    /** Whether an attempt holds the lock, which is then neither free, nor kept, nor reserved. */
+    /**
+     * Whether an attempt holds the lock, as opposed to it being free, reserved for a waiter, or blocked after
+     * {@link Lease#releaseAndKeep}.
+     */
     boolean isHeld() {
         return !isFree() && !isKept() && attempt.charAt(0) != '~';
     }

@@ -17,9 +17,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits new servers to a set of external Redis nodes. The server that previously had a node's address may still be
- * running, and other processes may still count its votes, so a quarantine alone is not enough. Four rules close that
- * gap. Only engine tasks use this class.
+ * Decides when a new server may start to vote in a set of external Redis nodes (admission). The server that previously
+ * had a node's address may still be running, and other processes may still count its votes, so a quarantine alone is
+ * not enough. Four rules close that gap. Only engine tasks use this class.
  *
  * <ol>
  *   <li><b>Replace.</b> The voting servers record the new server. Its quarantine begins when so many have done so that
@@ -81,8 +81,9 @@ final class Membership {
     }
 
     /**
-     * Returns the interval in nanoseconds between probes of a node in this state. A new server is probed at least 32
-     * times before it bootstraps a set, so that several servers behind one address are not mistaken for one.
+     * Returns the interval in nanoseconds between probes of a node in this state. In quarantine it is short enough for
+     * at least 32 probes before a new node set starts to vote. That many probes should reveal an address that
+     * alternates between several servers.
      */
     long probeIntervalNanos(NodeStatus.State state) {
         return switch (state) {
@@ -93,8 +94,8 @@ final class Membership {
     }
 
     /**
-     * Probes a node, and passes its status to the callback. The status is {@link Reply.NoVote} for an admitted server
-     * whose votes do not count.
+     * Probes a node, and passes its status to the callback. If the server reports that it may vote but the other
+     * servers do not list it as a member, the status is {@link Reply.NoVote}.
      */
     void probe(int node, String nonce, Consumer<Reply> onStatus) {
         Sights before = externalServerTracker.probeResults();
@@ -132,9 +133,10 @@ final class Membership {
     }
 
     /**
-     * Resolves the dispute about an admitted server that the others do not all record. If enough voters confirm it, the
-     * rest record it too. Otherwise it is expelled, and must join as a new server. The expulsion waits until the other
-     * nodes have been probed again, because one of them may only have been restarting with its data.
+     * Handles a server that has left quarantine, but is missing from the member list of some other server. If enough
+     * voters list it, it is added to the remaining lists. Otherwise it loses its right to vote, and must join as a new
+     * server. That step waits until the other nodes have been probed again, because one of them may only have been
+     * restarting with its data.
      */
     private void resolveDispute(Voter server, Sights sights) {
         long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).disputeStartedAt);
@@ -146,8 +148,9 @@ final class Membership {
     }
 
     /**
-     * Identifies the servers that this process reaches; empty if one did not respond. It includes
-     * {@code maxLeaseDuration}, because processes whose quarantines differ must not reach an agreement.
+     * Identifies the servers that this process reaches; empty if one did not respond. Clusters compare this value
+     * before a new node set starts. It includes {@code maxLeaseDuration}, so that processes with different quarantine
+     * lengths never match.
      */
     private String signature() {
         String reached = externalServerTracker.probeResults().signature();
@@ -167,14 +170,15 @@ final class Membership {
     }
 
     /**
-     * The state of a new server's admission.
+     * How far a new server is from being allowed to vote.
      *
      * @param reason a human-readable reason why the server has no vote yet
-     * @param admittedByClock whether it is being admitted although too few other servers could be read
+     * @param admittedByClock whether it leaves quarantine although too few other servers could be read, so that the
+     *     order of its fencing tokens depends on the wall clock
      */
     record AdmissionProgress(String reason, boolean admittedByClock) {}
 
-    /** Takes the next step towards admitting a server that has just reported this data loss. */
+    /** Takes the next step towards letting a new server vote. A server that has lost its data counts as new. */
     AdmissionProgress advanceAdmission(int node, Reply.Forgotten loss) {
         Sights sights = externalServerTracker.probeResults();
         updateAgreement(sights);
@@ -205,8 +209,8 @@ final class Membership {
     }
 
     /**
-     * Returns the member that the new server is to become. Empty if another server's record may be newer than the probe
-     * of this one.
+     * Returns the member list entry that the new server should get. Empty if another server lists a member that may
+     * have joined after this server was probed, in which case the probe result may be outdated.
      */
     private Optional<Candidate> findOrCreateCandidate(int node, Reply.Forgotten loss, Sights sights) {
         NodeState nodeState = nodeStates.get(node);
@@ -218,8 +222,9 @@ final class Membership {
                             sights.probeResultAt(node).members().memberAt(node).turn())) {
                 return Optional.empty();
             }
-            // With few voters, the latest epoch may be known only to servers that have left. Such a server would
-            // dispute the new ones if its address moved back, so use the wall clock, which is above its epoch.
+            // The new member needs a greater epoch than all earlier ones. With too few voters, the latest epoch may be
+            // known only to a server that has left, and that could return and dispute the new member. So use the wall
+            // clock in seconds, which exceeds that epoch.
             long clock = sights.haveEnoughVoters() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
@@ -245,8 +250,8 @@ final class Membership {
     }
 
     /**
-     * Checks the <i>replace</i> rule: whether enough voters have recorded the candidate for a whole quarantine. For a
-     * voter that has lost its data since, the earlier record does not count, even if it records the candidate again.
+     * Whether enough voting servers have listed the new server as a member for a whole quarantine. If a voter loses its
+     * data, the time for which it has listed the server starts again from zero.
      */
     private boolean isRecordedLongEnough(int node, Candidate candidate, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
@@ -273,8 +278,9 @@ final class Membership {
     }
 
     /**
-     * Tracks since when all servers and clusters have agreed, for the <i>start</i> rule. A probe without a response
-     * does not restart that wait, because epochs never decrease.
+     * Tracks since when all servers and clusters have agreed on the members, which starts the quarantine of a new node
+     * set. A probe without a response does not reset that time: membership epochs never decrease, so the members cannot
+     * change and change back unnoticed.
      */
     private void updateAgreement(Sights sights) {
         boolean isAnyRefused =
@@ -318,7 +324,8 @@ final class Membership {
 
     /**
      * Counts the nodes whose last probe was sent after the quarantine ended. Only such a probe shows all fencing tokens
-     * from before it. If the quarantine has ended, probes the other nodes again.
+     * that were issued until then. Once the quarantine has ended, this also triggers a new probe of each node whose
+     * last probe is too old.
      */
     private int countProbesAfterQuarantine(Tick begin, long quarantine, List<Integer> nodes) {
         double drift = engine.environment.drift();
@@ -345,19 +352,19 @@ final class Membership {
                 node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersToInherit()));
     }
 
-    /** The state of one node index: its last probe, and the new server that waits for admission there. */
+    /** The state of one node index: its last probe, and the new server there that is waiting to be allowed to vote. */
     private static final class NodeState {
         private Tick lastProbeSentAt;
         /**
-         * When the last probe was sent that did not continue a dispute about the server. The age of a dispute counts
-         * from here.
+         * Since when the other servers have disputed this server's membership: the send time of the first probe that
+         * showed it. Without a dispute, it is the send time of the last probe.
          */
         private Tick disputeStartedAt;
 
         private String lastProbeSignature = "";
         /**
-         * The latest epoch that this process knew when it sent the probe. The server that responded is not older than
-         * that epoch.
+         * The latest membership epoch of this node index that this process knew when it sent the last probe. The server
+         * that answered was at the address after that epoch began.
          */
         private long epochBeforeProbe;
 
@@ -370,7 +377,7 @@ final class Membership {
     }
 
     /**
-     * A new server that waits for admission.
+     * A new server that is waiting to be allowed to vote.
      *
      * @param dataLossSeenAt when this process made the server a candidate, after seeing its data loss
      * @param recordedAtByVoter when this process first saw each voter record the member, keyed by the voter's node index and
@@ -382,7 +389,7 @@ final class Membership {
         }
     }
 
-    /** A membership on which all servers and all clusters agree, and the time since when they have. */
+    /** A member list on which all servers and all clusters agree, and when this process first saw them agree. */
     private record Agreement(Members members, String signature, Tick since) {
         boolean hasSignature(String other) {
             return signature.equals(other);

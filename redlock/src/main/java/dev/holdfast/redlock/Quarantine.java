@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls the status of each Redis node, and readmits a node that has restarted or lost its data, once it can safely vote
- * again.
+ * Polls the status of each Redis node. After a node has restarted or lost its data, this class lets it vote again as
+ * soon as that is safe.
  *
  * <p><b>Problem.</b> A node that has lost its data could grant a lock that is still held, or issue a fencing token that
  * was already used. So a node votes only while its marker key names the running Redis process. After a restart or a
@@ -58,8 +58,8 @@ final class Quarantine {
             Duration.ofSeconds(1).toNanos();
 
     /**
-     * The interval between status requests to a voting node. It can be longer, because any reply without a vote
-     * triggers a status request at once.
+     * The interval between status requests to a voting node. It can be longer than for other nodes, because the status
+     * is also requested at once whenever the node fails or refuses to vote.
      */
     private static final long VOTING_POLL_INTERVAL_NANOS = Duration.ofSeconds(4).toNanos();
 
@@ -162,7 +162,10 @@ final class Quarantine {
         engine.runCallback(observerEvents::drain);
     }
 
-    /** Handles a node that did not vote or did not respond: if it was voting until now, requests its status at once. */
+    /**
+     * Handles a node that refused to vote or did not respond. If it was voting until now, this requests its status at
+     * once. Before {@link #start}, it also triggers the first probe of an external node.
+     */
     void recheckStatus(int index) {
         if (!started && membership.isPresent()) {
             requestStatus(nodes.get(index)); // An external node's votes count only after its first probe.
@@ -231,7 +234,7 @@ final class Quarantine {
         }
     }
 
-    /** Takes the next step towards admitting a node that has reported a restart or a data loss. */
+    /** Takes the next step towards letting a node vote again after it has reported a restart or a data loss. */
     private void advanceRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
         if (rules.mayReadmit(node.lastSeenGeneration, dataLoss)) {
             node.setState(State.QUARANTINED, "restarted with its data; votes again soon");
@@ -265,8 +268,8 @@ final class Quarantine {
     }
 
     /**
-     * Requests the greatest fencing token of every other node, from which the recovering node's token floor is
-     * computed.
+     * Requests the greatest fencing token of every other node. The recovering node's new tokens must start above all of
+     * them.
      */
     private void readTokenFloor(TrackedNode node, Recovery watch) {
         watch.isReadingFloor = true;
@@ -297,8 +300,8 @@ final class Quarantine {
     }
 
     /**
-     * Admits the node if enough other nodes were read, or if the wait for them has timed out. Otherwise a later status
-     * poll tries again.
+     * Ends the node's quarantine if enough other nodes have reported their greatest fencing token, or if the wait for
+     * them has timed out. Otherwise a later status poll tries again.
      */
     private void admitIfEnoughRead(TrackedNode node, Recovery watch) {
         int size = nodes.size();
@@ -329,8 +332,9 @@ final class Quarantine {
     }
 
     /**
-     * Estimates when enough quarantines will have ended for a quorum to vote. Without a quorum, too few nodes can be
-     * read, so the estimate assumes rule (c), admission by the wall clock.
+     * Estimates when enough quarantines will have ended for a quorum to vote. Without a quorum, too few nodes can
+     * report their fencing tokens. The estimate therefore assumes the fallback in which tokens restart from the wall
+     * clock, which takes twice as long while a node is unreachable.
      */
     private Optional<Instant> estimateQuorumTime() {
         long missing = engine.quorum
@@ -348,8 +352,8 @@ final class Quarantine {
     }
 
     /**
-     * Requests the node's status right after its admission instead of at the next poll, because waiters wake up when
-     * the node is seen to vote.
+     * Requests the node's status as soon as its quarantine has ended, instead of at the next poll. Waiters are woken
+     * only when a status reply shows that the node votes again.
      */
     private void onAdmitted(TrackedNode node, Reply reply) {
         if (reply instanceof Reply.Done) {
@@ -363,7 +367,7 @@ final class Quarantine {
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
     }
 
-    /** This process's view of one Redis node. */
+    /** What this process knows about one Redis node. */
     private static final class TrackedNode {
         private final int index;
         private State state = State.UNREACHABLE;

@@ -21,14 +21,20 @@ final class QuarantineTimer {
     private final Instant startedAtWallTime;
     private final long maxLeaseNanos;
 
-    /** The lease bound, which is the length of the quarantine. No lease that the node has forgotten is longer. */
+    /**
+     * The length of the quarantine: {@code maxLeaseDuration}, or less if the operator reports that all leases in use
+     * are shorter. It covers every lease that the node may have lost.
+     */
     private long leaseBoundNanos;
 
     private boolean hasReadLeaseBound;
     private boolean isQueryInFlight;
     private WallClockPermission wallClockAdmission = WallClockPermission.REFUSED;
 
-    /** Whether the node may be admitted early with a token floor from the wall clock. */
+    /**
+     * Whether the operator lets the quarantine end early even if too few other nodes can be read. The node's fencing
+     * tokens then restart from the wall clock.
+     */
     private enum WallClockPermission {
         /** The operator may allow it, but has not answered {@link EarlyAdmission#mayUseClock} yet. */
         UNDECIDED,
@@ -52,8 +58,9 @@ final class QuarantineTimer {
     }
 
     /**
-     * Requests the lease bound from the operator, unless it is already known. It is read after the data loss was seen,
-     * so it covers every lease that the node has forgotten.
+     * Asks the operator for an upper limit of the leases in use, unless it has already answered, and shortens the
+     * quarantine to that limit. The request is made after the data loss was seen, so the limit covers every lease that
+     * the node may have lost.
      */
     void readLeaseBound() {
         if (earlyAdmission != null && !hasReadLeaseBound) {
@@ -85,16 +92,18 @@ final class QuarantineTimer {
         return engine.rules.isQuarantineOver(startedAt, engine.now(), nanos, engine.environment.drift());
     }
 
-    /** Whether every lease that the node has forgotten has expired. */
+    /** Whether the quarantine has lasted so long that every lease that the node may have lost has expired. */
     boolean isOver() {
         return hasElapsed(leaseBoundNanos);
     }
 
     /**
-     * Whether to admit the node with a token floor from the wall clock, because too few other nodes can be read.
+     * Whether the quarantine may end although too few other nodes have reported their greatest fencing token. The
+     * node's tokens then restart from the wall clock.
      *
      * @param periods how many quarantine periods must have passed
-     * @param quorumResponds whether a quorum of nodes responds. Otherwise an early admission gains nothing
+     * @param quorumResponds whether a quorum of nodes responds. Otherwise nothing is gained by ending the quarantine
+     *     early
      */
     boolean mayAdmitByClock(int periods, boolean quorumResponds) {
         if (hasElapsed(periods * maxLeaseNanos)) {
@@ -113,7 +122,10 @@ final class QuarantineTimer {
         return wallClockAdmission == WallClockPermission.ALLOWED;
     }
 
-    /** How far the token floor is set ahead of the wall clock, to make up for a shortened quarantine. */
+    /**
+     * How many microseconds ahead of the wall clock the node's fencing tokens restart. It is the time by which the
+     * quarantine was shortened, so that as much clock skew is tolerated as after a full one.
+     */
     long clockLeadMicros() {
         return engine.rules.clockLeadMicros(elapsedNanos(), maxLeaseNanos);
     }

@@ -28,8 +28,8 @@ final class QueueReader {
     private final CongestionThrottle congestionThrottle;
 
     /**
-     * The most recent listing of a queue. Listings run one after another, because requests that are batched into one
-     * call share one response and its size limit.
+     * The most recent listing of a queue. Each listing waits for the previous one. Concurrent listings could be batched
+     * into one Redis call, and their combined response could exceed the size limit.
      */
     private final AtomicReference<CompletableFuture<?>> lastListing = new AtomicReference<>(completedFuture(null));
 
@@ -73,7 +73,8 @@ final class QueueReader {
 
     /**
      * Lists the queue, and returns the name of the first waiter whose application is requesting the lock. It uses the
-     * roster request, because a queue is stored like a roster, so the scripts of earlier versions can list it too.
+     * request that lists a {@link Roster}, because Redis stores a queue in the same way. This also works with the Lua
+     * scripts of earlier versions.
      */
     private CompletableFuture<Optional<String>> listFirstRequestingWaiter(String slotName) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();

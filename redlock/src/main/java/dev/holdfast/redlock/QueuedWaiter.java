@@ -38,14 +38,14 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private static final long MAX_RANK_DELAY_NANOS = 64 * DELAY_PER_RANK_NANOS;
 
     /**
-     * A waiter polls when its locally estimated rank drops to this value, because waiters that arrived earlier may have
-     * moved from their local queues into the shared one.
+     * A waiter polls for its true rank in the queue when its own estimate drops to this value. The estimate may be too
+     * low, because waiters that arrived earlier in other processes may have joined the Redis queue since the last poll.
      */
     static final int RANK_THAT_TRIGGERS_POLL = 1;
 
     /**
-     * How long a lower-priority waiter that is first in the queue delays its attempt. This is usually enough for the
-     * responses to a poll.
+     * How long a lower-priority waiter delays its attempt if it is first in the queue. This usually leaves time for the
+     * responses to a last poll, which would show a higher-priority waiter that has just joined.
      */
     private static final long FINAL_POLL_WAIT_NANOS = 12 * DELAY_PER_RANK_NANOS;
 
@@ -55,16 +55,25 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** The poll interval grows by one base interval for each group of this many waiters ahead. */
     private static final int WAITERS_PER_EXTRA_POLL_INTERVAL = 32;
 
-    /** How many base intervals may be added to the poll interval, for a high rank or for congestion. */
+    /**
+     * How many base intervals may be added to the poll interval when the waiter is far back in the queue, or when the
+     * nodes are congested.
+     */
     private static final int MAX_EXTRA_POLL_INTERVALS = 7;
 
     /** The time that a process needs after an outage to reconnect and to see that a node votes. */
     private static final long REJOIN_AFTER_OUTAGE_NANOS = 1_500_000_000;
 
-    /** With the reduced poll rate, a waiter still polls this long before its queue entry would expire. */
+    /**
+     * A waiter that polls less often because it receives notifications still polls at least this long before its queue
+     * entry would expire. Each poll refreshes the entry.
+     */
     private static final long EXPIRY_MARGIN_NANOS = 2 * LeaseTiming.MAX_REQUEST_TIMEOUT.toNanos();
 
-    /** Waiters with a rank below this are always subscribed. A waiter unsubscribes only at twice this rank or more. */
+    /**
+     * A waiter with fewer than this many waiters ahead always subscribes to the lock's notifications. It may switch to
+     * polling only with at least twice as many ahead.
+     */
     private static final int ALWAYS_SUBSCRIBED_BELOW_RANK = 6;
 
     private final ContenderContext contenderContext;
@@ -100,7 +109,10 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** The waiter id that was last sent to the nodes; empty before the first poll and after leaving the queue. */
     private String lastSentWaiterId = "";
 
-    /** The head start that this waiter gives to those with a higher priority or a better preference. */
+    /**
+     * How long this waiter leaves a free lock to waiters with a higher priority or a better preference, before it tries
+     * itself.
+     */
     private long headStartNanos;
 
     private int preference;
@@ -113,7 +125,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** For each node, when its last notification arrived if that was a renewal; otherwise null. */
     private final @Nullable Tick[] renewedAt;
 
-    /** When a notification last lowered the rank. */
+    /** When a notification of a new holder last moved this waiter forward in the queue. */
     private @Nullable Tick lastMovedUpAt;
 
     private Environment.@Nullable Timer nextFastPoll;
@@ -185,8 +197,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Polls all nodes for the current rank. Late responses to earlier polls go to the previous {@link #nodesWithFreshRank} set,
-     * and do not count.
+     * Polls all nodes for the current rank. It replaces {@link #nodesWithFreshRank} with a new set, so that late
+     * responses to earlier polls do not count as fresh.
      */
     private void refreshRank() {
         nodesWithFreshRank = new BitSet(0);
@@ -199,8 +211,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Returns the holder that the local queue has cached if the waiter is not at its front yet, or else the given
-     * holder. Thread-safe.
+     * Returns the lock's holder. A waiter that is only in the local queue does not observe the Redis nodes, so it gets
+     * the holder that this queue has cached. Any other waiter gets the given holder. Thread-safe.
      */
     Optional<Holder> cachedHolderOr(Optional<Holder> observed) {
         LocalWaitQueue in = localQueue;
@@ -261,8 +273,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Handles a drop in rank. Switches from notifications to polling if one poll can replace the notifications of at
-     * least two hand-overs. That pays only for the process's sole waiter, because its waiters share subscriptions.
+     * Called when the waiter moves forward in the queue. If it is far back and the queue moves so fast that one poll
+     * can replace the notifications of two hand-overs, it unsubscribes and polls instead. It does so only if it is the
+     * process's only waiter for the slot, because the others would keep the shared subscription open.
      */
     private void onMovedUp() {
         Tick now = engine.now();
@@ -282,7 +295,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /**
      * Schedules the next poll of an unsubscribed waiter for when about half of the waiters ahead should have had the
-     * lock. Resubscribes near the front, or when the queue has stalled, because the waiters ahead may be gone.
+     * lock. After that poll, the waiter subscribes again if few waiters are left ahead. It also does so if the queue
+     * has not moved, because the waiters ahead may be gone.
      *
      * @param handover the recent time from one holder to the next, in nanoseconds
      */
@@ -398,8 +412,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Brings the nodes' queues up to date with the waiter's current id and membership, and polls them. Several changes
-     * since the last call are coalesced.
+     * Removes the waiter's old id from the Redis queues if the id has changed or the waiter has left. Then polls all
+     * nodes with the current id, if the waiter is still queued. Several changes since the last call are coalesced.
      */
     private void syncWithNodes() {
         withdrawOutdatedId();

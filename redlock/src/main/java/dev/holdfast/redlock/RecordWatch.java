@@ -23,7 +23,10 @@ final class RecordWatch {
     /** When each node last reported its record; null if it has failed to vote since then. */
     private final @Nullable Tick[] lastReportedAt;
 
-    /** A lower bound for the time of the last renewal that this process observed; null if it observed none. */
+    /**
+     * The holder's last observed renewal happened after this time, which is when the node last showed the previous
+     * record. Null if no renewal was observed.
+     */
     private @Nullable Tick renewedAfter;
 
     RecordWatch(SafetyRules rules, int nodes) {
@@ -54,8 +57,8 @@ final class RecordWatch {
     }
 
     /**
-     * Marks the node as unavailable until it reports its record again. The time for which that record has been
-     * unchanged keeps running.
+     * Ignores the node's lock record until the node reports it again. This does not restart the timing of the holder's
+     * lease: if the record is still the same then, the time in between counts.
      */
     void markUnavailable(int node) {
         lastReportedAt[node] = null;
@@ -128,7 +131,10 @@ final class RecordWatch {
         return Optional.empty();
     }
 
-    /** The holder that made {@link #holderAttemptId}. Its fencing token is 0 unless a quorum reports the same token. */
+    /**
+     * The holder of the lock on a quorum of nodes, by the observations since {@code from}. Its fencing token is 0
+     * unless a quorum reports the same token.
+     */
     Optional<Holder> holder(Tick from) {
         return holderAttemptId(from).map(attempt -> {
             long token = 0;
@@ -162,8 +168,8 @@ final class RecordWatch {
     }
 
     /**
-     * Returns the remaining milliseconds of {@code keepFor} if a node has reported a kept record since {@code from};
-     * otherwise 0.
+     * Returns the remaining milliseconds of {@code keepFor} if a node has reported the lock as blocked by
+     * {@link Lease#releaseAndKeep} since {@code from}; otherwise 0.
      */
     long remainingKeepForMillis(Tick from, long wallMillis) {
         for (int node = 0; node < observations.length; node++) {

@@ -41,7 +41,7 @@ public final class Redlock implements AutoCloseable {
     private final Quarantine quarantine;
 
     /**
-     * Creates an engine. It does not admit nodes until {@link #start}.
+     * Creates an engine. It does not end the quarantine of any Redis node until {@link #start}.
      *
      * @param nodes in order; 1, 3, 5, 7 or 9. The rules for external nodes apply if each is an {@link ExternalNode}
      * @param holder this process's holder name, which other processes see
@@ -123,7 +123,10 @@ public final class Redlock implements AutoCloseable {
         });
     }
 
-    /** Starts polling the nodes' status, and readmitting nodes after a data loss. Call it once. */
+    /**
+     * Starts polling the nodes' status, and letting nodes vote again once their quarantine after a data loss is over.
+     * Call it once.
+     */
     public Redlock start() {
         quarantine.start();
         claimRegistry
@@ -267,7 +270,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * The roster of the processes that share a lock's shards.
+     * Returns the presence list, stored in Redis, of the processes that share a lock's shards.
      *
      * @hidden
      */
@@ -276,8 +279,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Returns the roster of the locks that this process should hand over, because Kubernetes cannot reach its pod. Only
-     * the operator writes this roster.
+     * Returns the list in Redis of the locks that this process should hand over, because Kubernetes cannot reach its
+     * pod. Only the operator writes to this list.
      *
      * @hidden
      */
@@ -286,8 +289,9 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Caps all future grants of validity at this time from now, because the application will have exited by then.
-     * Earlier grants stay valid, and renewals continue. A later call can only move the cap earlier.
+     * Sets a deadline, this long from now, beyond which no lease grants validity to the application. Use it when the
+     * application will have exited by then. Earlier grants stay valid, and renewals continue. A later call can only
+     * move the cap earlier.
      *
      * @hidden
      */

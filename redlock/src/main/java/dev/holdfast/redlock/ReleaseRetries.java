@@ -30,9 +30,9 @@ final class ReleaseRetries {
     private static final long MAX_BACKOFF_NANOS = Duration.ofMillis(250).toNanos();
 
     /**
-     * The delays after which a confirmed release is repeated if another request of its attempt got no response. A
-     * stalled node or a proxy may deliver the requests of a closed connection after those of the next one. A late
-     * acquisition or renewal would then recreate the record.
+     * The delays after which a release is sent again although the node has confirmed it. This is done only if an
+     * earlier acquire or renew request of the same attempt got no response. A stalled node or a proxy may still deliver
+     * that request after the release, which would recreate the lock record.
      */
     private static final List<Duration> REPEAT_DELAYS_AFTER_CONFIRMATION =
             List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
@@ -81,8 +81,8 @@ final class ReleaseRetries {
     }
 
     /**
-     * Whether the release must be retried. That includes a reply without a vote, because a node that restarted with its
-     * data does not vote at first, but keeps the record.
+     * Whether the release must be retried. That is the case if the node was unreachable, and also if it refused to
+     * vote. A node that restarted with its data refuses requests at first, but still has the lock record.
      */
     private static boolean hasFailed(Reply reply) {
         return reply instanceof Reply.Unreachable || reply instanceof Reply.NoVote;

@@ -5,8 +5,9 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The retry callbacks of the leases whose renewal some Redis node has missed. They run as soon as a node comes back in
- * quarantine, because an empty node extends only a vote that is still valid. Only engine tasks use it.
+ * The callbacks that retry the renewals which some Redis node has missed. They run as soon as a node is seen in
+ * quarantine, for example after a restart. The retry is urgent, because such a node's reply counts only while its
+ * previous acknowledgement of the lease is still valid. Only engine tasks use it.
  */
 final class RenewalRetries {
     private final Set<Runnable> pendingRetries = new LinkedHashSet<>();

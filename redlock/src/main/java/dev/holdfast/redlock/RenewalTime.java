@@ -17,8 +17,8 @@ final class RenewalTime {
     private static final long FIRST_TIME_ENCODING_SEQUENCE = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
 
     /**
-     * The longest time that can be encoded, about two months. A quarter of the range stays unused, so that the sequence
-     * numbers of a resumed lease still exceed all earlier ones.
+     * The longest time that can be encoded, about two months. The limit keeps sequence numbers well below the gap that
+     * a resumed lease skips, so that its numbers still exceed all earlier ones.
      */
     private static final long MAX_TIME_UNITS = SafetyRules.SEQUENCE_GAP_ON_RESUME / 2;
 
@@ -37,8 +37,8 @@ final class RenewalTime {
         if (sequenceNumber >= FIRST_TIME_ENCODING_SEQUENCE) {
             return token + (sequenceNumber - FIRST_TIME_ENCODING_SEQUENCE) * TIME_UNIT_MICROS;
         }
-        // The number counts requests: one for each node in each third of a lease. Extra renewals make this estimate too
-        // late.
+        // This sequence number encodes no time, and only counts requests. Estimate the time from it: a holder sends one
+        // request to each node in each third of a lease. Extra renewals make the estimate later than the true time.
         return token + Math.floorDiv(sequenceNumber - 1, nodes) * record.leaseMillis() * 1000 / 3;
     }
 }

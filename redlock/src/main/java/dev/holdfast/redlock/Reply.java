@@ -27,7 +27,8 @@ public sealed interface Reply {
     record Done() implements Reply {}
 
     /**
-     * The node refused the lock, because another attempt holds it, or because it is reserved or kept.
+     * The node refused the lock, because another attempt holds it, or because it is reserved for another waiter or
+     * blocked after {@link Lease#releaseAndKeep}.
      *
      * @param number the lock's greatest fencing token on this node
      * @hidden
@@ -74,7 +75,7 @@ public sealed interface Reply {
     record Gone() implements Reply {}
 
     /**
-     * The status of a node that has been admitted and votes.
+     * The status of a node that is not in quarantine, and may vote.
      *
      * @param run the Redis {@code run_id} of the server process
      * @param generation identifies the node's data since its last data loss
@@ -95,15 +96,15 @@ public sealed interface Reply {
     record Forgotten(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
 
     /**
-     * The node did not vote, for example because it is not admitted or is a replica. The reason is human-readable.
+     * The node did not vote, for example because it is in quarantine or is a replica. The reason is human-readable.
      *
      * @hidden
      */
     record NoVote(String reason) implements Reply {
 
         /**
-         * The reply of an empty node that has stored a renewal or a roster entry during its quarantine. It can extend
-         * an existing vote of this node, but never creates one.
+         * The reply of a node that is in quarantine after losing its data, but has stored a renewal or a roster entry
+         * anyway. For a renewal, it counts as a vote only if the node's previous vote for that lease is still valid.
          */
         public static final NoVote STORED =
                 new NoVote("it is in quarantine, and only extends a vote that is still valid");

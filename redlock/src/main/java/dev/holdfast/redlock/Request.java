@@ -30,8 +30,8 @@ public sealed interface Request {
         String lock();
 
         /**
-         * Whether an empty node executes this request during its quarantine, so that it knows the holders when it votes
-         * again.
+         * Whether a node that has lost its data executes this request even during its quarantine, so that it knows the
+         * holders when it votes again.
          */
         default boolean isStoredInQuarantine() {
             return this instanceof Renew || this instanceof Release || this instanceof Keep || this instanceof Enlist;
@@ -169,22 +169,23 @@ public sealed interface Request {
     record Enlist(String lock, String entry, long millis) implements OnLock {}
 
     /**
-     * Reads whether the node may vote. A node that is not admitted derives the id of its data loss from this nonce,
-     * unless it already has one.
+     * Reads whether the node may vote. If the node has lost its data and has no id for that loss yet, it derives one
+     * from this nonce.
      *
      * @hidden
      */
     record Status(String nonce) implements Request {}
 
     /**
-     * Admits a durable node again after a restart with all its data.
+     * Lets a node with persistence vote again, without a quarantine, after it has restarted with all its data.
      *
      * @hidden
      */
     record Readmit(String generation, long max) implements Request {}
 
     /**
-     * Admits a node after a data loss. This is a compare-and-set on the loss that the sender has observed.
+     * Ends a node's quarantine after a data loss, so that it votes again. It has no effect unless {@code run} and
+     * {@code nonce} still identify the node's current data loss.
      *
      * @param floor the node's new fencing tokens will be greater than this
      * @hidden

@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
  * Batches the renewals and polls of one engine into one task, and thereby into one call to each Redis node. A call
  * costs a node several times as much as a request within it.
  *
- * <p>Each lease and each waiter keeps its own timer, and has its own {@link Participant}. When a timer fires, its owner starts
- * a batch, which also includes the renewals and polls that are nearly due. They are then due together the next time.
- * This class only moves work earlier, sets no timer, and changes nothing for a single participant. Safety does not
- * depend on it, because each lease still has its own requests and acknowledgements.
+ * <p>Each lease and each waiter keeps its own timer, and has its own {@link Participant}. When a timer fires, its owner
+ * starts a batch, which also includes the renewals and polls that are nearly due. They are then due together the next
+ * time. This class only moves work earlier, sets no timer, and changes nothing if there is only one lease or waiter.
+ * Safety does not depend on it, because each lease still has its own requests and acknowledgements.
  *
  * <p>Only engine tasks call its methods.
  */
@@ -31,14 +31,15 @@ final class RequestBatcher {
     static final int MAX_BATCH_SIZE = 64;
 
     /**
-     * A renewal or a poll runs early by at most its period divided by this number. That must be less than a third of
-     * the period. Otherwise a node that misses an early renewal would still seem up to date at the first retry.
+     * To join a batch, a renewal or a poll may run early by at most its period divided by this number. The result must
+     * be less than a third of the period. Otherwise, if a node misses an early renewal, its last acknowledgement would
+     * still look recent at the first retry, and the retry would skip it.
      */
     private static final int MAX_EARLINESS_DIVISOR = 4;
 
     /**
-     * The period of a poll, which has no fixed one. It is also the key of the group from which every batch may take
-     * participants.
+     * The placeholder period of a poll, which has no fixed period. It is also the key of the group whose tasks may join
+     * a batch of any period.
      */
     private static final long ANY_PERIOD = 0;
 
@@ -46,7 +47,9 @@ final class RequestBatcher {
     private final Serial tasks;
     private final Tick timeOrigin;
 
-    /** The scheduled participants, grouped by the period of the batches that may include them. No group is empty. */
+    /**
+     * The scheduled renewals and polls, grouped by the period of the batches that may include them. No group is empty.
+     */
     private final Map<Long, PeriodGroup> groupsByPeriod = new HashMap<>();
 
     private LongConsumer onBatchJoined = _ -> {};
@@ -59,23 +62,23 @@ final class RequestBatcher {
     }
 
     /**
-     * Sets a hook for the simulation. It receives the period of each renewal that joins another participant's batch,
-     * and 0 for each poll.
+     * Sets a test hook that is called whenever a renewal or a poll joins a batch that another one started. It receives
+     * the renewal's period in nanoseconds, or the value 0 if it is a poll.
      */
     void onBatchJoined(LongConsumer observer) {
         onBatchJoined = observer;
     }
 
     /**
-     * Creates a participant that is not scheduled yet. Any thread may call this.
+     * Creates the batchable task of one lease or waiter. It is not scheduled yet. Any thread may call this.
      *
-     * @param work renews or polls, and then schedules the participant again
+     * @param work renews or polls, and then schedules the task again
      */
     Participant newParticipant(Consumer<Batch> work) {
         return new Participant(work);
     }
 
-    /** Creates a batch for the caller alone, which no participant joins. */
+    /** Creates a batch for the caller alone, which no other renewal or poll joins. */
     Batch newSoloBatch() {
         return new Batch(environment.now(), List.of());
     }
@@ -83,7 +86,8 @@ final class RequestBatcher {
     /** One batch of renewals and polls that run in the same task. */
     final class Batch {
         /**
-         * When the batch started. All participants schedule their next run from this time, so that they stay together.
+         * When the batch started. All of its renewals and polls schedule their next run from this time, so that they
+         * can share a batch again.
          */
         final Tick startedAt;
 
@@ -97,8 +101,8 @@ final class RequestBatcher {
         }
 
         /**
-         * Returns a random number from 0 to below 1. It is the same for all participants, so that jitter does not split
-         * the batch.
+         * Returns a random number from 0 to below 1. It is the same for all tasks of this batch, so that jitter does
+         * not split the batch.
          */
         double sharedRandom() {
             if (sharedRandom < 0) {
@@ -108,16 +112,16 @@ final class RequestBatcher {
         }
     }
 
-    /** A lease or a waiter that takes part in batching, with the schedule of its next renewal or poll. */
+    /** The recurring renewal of one lease, or the recurring poll of one waiter, which may run early to join a batch. */
     final class Participant {
         private final Consumer<Batch> work;
         private @Nullable PeriodGroup periodGroup;
         private long periodNanos = ANY_PERIOD;
 
-        /** Whether its last batch had no other participant with the same period. */
+        /** Whether this task's last batch contained no other task with the same period. */
         private boolean wasAlone;
 
-        // The sort keys within a group. They change only while the participant is in no group.
+        // The sort keys within a group. They change only while the task is in no group.
         private long eligibleAtNanos;
         private long dueAtNanos;
         private long scheduleOrder;
@@ -137,11 +141,10 @@ final class RequestBatcher {
         /**
          * Schedules the next renewal, which a batch may include shortly before it is due.
          *
-         * <p>Contenders, including those of earlier versions, estimate a holder's age from its number of renewals
-         * ({@code RecordWatch.isInTime}). The limit on running early therefore applies to the sum over all renewals of
-         * a lease. Only a batch with the same period may use up that budget, because the leases then stay aligned.
-         * Other batches would break up an aligned set, lease by lease. A lease that was last renewed alone has no
-         * alignment to lose, and joins any batch.
+         * <p>The limit on running early applies to the sum over all renewals of a lease. The reason is that contenders,
+         * including those of earlier versions, may estimate the time of a holder's last renewal from the number of
+         * renewals (see {@link RenewalTime}). A renewal normally joins only a batch with the same period, so that those
+         * leases stay due together. If it was the only one with its period in its last batch, it may join any batch.
          *
          * @param ahead the total nanoseconds by which the lease's renewals were early, minus those by which they were
          *     late
@@ -166,7 +169,7 @@ final class RequestBatcher {
             periodGroup = in;
         }
 
-        /** Unschedules this participant, so that no batch includes it until it is scheduled again. */
+        /** Unschedules this task, so that no batch includes it until it is scheduled again. */
         void cancel() {
             assert tasks.inTask();
             PeriodGroup in = periodGroup;
@@ -183,8 +186,8 @@ final class RequestBatcher {
         }
 
         /**
-         * Runs a batch because this participant is due: first its own work, and then that of the participants that are
-         * nearly due.
+         * Runs a batch because this task is due: first this task, and then the other renewals and polls that are nearly
+         * due.
          */
         void runBatch(Tick now) {
             cancel();
@@ -198,7 +201,7 @@ final class RequestBatcher {
             runInBatch(round);
             for (Participant other : participants.subList(1, participants.size())) {
                 if (other.periodGroup
-                        != null) { // A lease lost earlier in this batch may have cancelled this participant.
+                        != null) { // A lease lost earlier in this batch may have cancelled this task.
                     other.cancel();
                     onBatchJoined.accept(other.periodNanos);
                     other.runInBatch(round);
@@ -213,8 +216,8 @@ final class RequestBatcher {
     }
 
     /**
-     * Fills the batch with the eligible participants that are due soonest. Aligned participants thus stay together, and
-     * none runs earlier than necessary.
+     * Fills the batch with tasks that may already run, beginning with those that are due soonest. Tasks that are due
+     * together thus stay in one batch, and none runs earlier than necessary.
      */
     private void addEligibleParticipants(List<Participant> participants, long key, Tick now) {
         PeriodGroup periodGroup = groupsByPeriod.get(key);
@@ -230,7 +233,10 @@ final class RequestBatcher {
         }
     }
 
-    /** The scheduled participants that batches with one period may include, split by whether they may already run. */
+    /**
+     * The scheduled renewals and polls that may join batches of one period. They are split into those that are close
+     * enough to their due time to run, and those that are not.
+     */
     private static final class PeriodGroup {
         private static final Comparator<Participant> BY_ELIGIBLE_TIME = Comparator.<Participant>comparingLong(
                         participant -> participant.eligibleAtNanos)

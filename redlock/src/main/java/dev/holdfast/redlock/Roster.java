@@ -29,7 +29,10 @@ public final class Roster implements AutoCloseable {
         this.name = name;
     }
 
-    /** Returns the name of the {@link Redlock#unreachableMarksRoster} roster for this holder name. */
+    /**
+     * Returns the name of the roster in which the operator lists the locks that this holder should hand over, because
+     * Kubernetes cannot reach its pod. See {@link Redlock#unreachableMarksRoster}.
+     */
     public static String unreachableMarksRosterName(String holder) {
         return "#unreachable@" + holder;
     }

@@ -59,9 +59,9 @@ class SafetyRules {
     }
 
     /**
-     * A renewal that a quarantined node has stored extends that node's vote only while the vote is still valid. Until
-     * then, the node cannot have granted the lock to anyone else, whatever it has forgotten. It grants nothing in
-     * quarantine, and afterwards the stored renewal protects the vote.
+     * Whether a renewal that a quarantined node has stored counts as that node's vote. It counts only while the node's
+     * previous vote is still valid, because until then the node cannot have granted the lock to anyone else. Nor can it
+     * do so later: it grants nothing in quarantine, and afterwards it has the stored renewal.
      */
     boolean mayExtendVote(long remainingOnNode) {
         return remainingOnNode > 0;
@@ -90,22 +90,25 @@ class SafetyRules {
         return promising;
     }
 
-    /** A lease whose process announces its exit expires no earlier than the validity that it has already granted. */
+    /**
+     * When a process announces its exit, its leases expire early. But a lease must not expire before the end of the
+     * validity that it has already granted to the application.
+     */
     Tick earliestAnnouncedExpiry(Tick processEnd, GrantedValidity grantedValidity) {
         return processEnd.max(grantedValidity.validUntil());
     }
 
     /**
-     * Returns the nanoseconds until an announced expiry. No acknowledgement is valid beyond it, because a later renewal
-     * has written a shorter lease to the nodes.
+     * Returns the nanoseconds until a lease expires early for the process's announced exit. Earlier acknowledgements do
+     * not count beyond that time, because a later renewal has written a shorter lease to the nodes.
      */
     long nanosUntilAnnouncedExpiry(Tick expiry, Tick now) {
         return -now.mostSince(expiry);
     }
 
     /**
-     * Returns the lease duration to write to the nodes so that a contender waits until the announced expiry, even if
-     * its clock is fast and the holder's is slow.
+     * Returns the lease duration to write to the nodes so that a contender waits at least until this expiry time, even
+     * if its clock is fast and the holder's is slow.
      */
     long leaseMillisUntil(Tick expiry, Tick now, double drift) {
         return (long) (Math.max(0, -now.leastSince(expiry)) * (1 + drift) / (1 - drift)) / 1_000_000 + 1;
@@ -149,16 +152,17 @@ class SafetyRules {
     }
 
     /**
-     * A data loss is identified by both the Redis process and a nonce, because a node may lose its data twice without a
-     * restart.
+     * Whether the node still reports the data loss whose quarantine is being timed. A loss is identified by both the
+     * Redis process and a nonce, because a node may lose its data twice without a restart.
      */
     boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
         return watchedRun.equals(now.run()) && watchedNonce.equals(now.nonce());
     }
 
     /**
-     * Only a durable node may vote again without a quarantine, and only if its generation and its greatest token show
-     * no rollback.
+     * Whether a restarted node may vote again without a quarantine. It must have persistence enabled. Its data must
+     * also not have been rolled back: the generation is the one last seen, and the greatest fencing token has not
+     * decreased.
      */
     boolean mayReadmit(@Nullable RememberedGeneration remembered, Reply.Forgotten node) {
         return !node.generation().isEmpty()
@@ -169,14 +173,17 @@ class SafetyRules {
     }
 
     /**
-     * How many other nodes must be read for a token floor, so that at least one of them knows each committed fencing
-     * token.
+     * How many other nodes must report their greatest fencing token before a node that lost its data may vote again.
+     * The number ensures that at least one of them knows each committed token.
      */
     int floorReadsNeeded(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
 
-    /** The token floor may be read only after the quarantine, because acquisitions may still complete until then. */
+    /**
+     * The other nodes' greatest fencing tokens may be read only after the quarantine. Until then, an acquisition from
+     * before the data loss may still complete and commit a greater token.
+     */
     boolean mayReadFloor(boolean quarantineOver) {
         return quarantineOver;
     }
@@ -188,17 +195,18 @@ class SafetyRules {
     }
 
     /**
-     * After a shortened quarantine, the token floor is set ahead of the wall clock by the time that was skipped, so it
-     * tolerates as much clock skew as after a full one. With a greater lead, the next quarantine could end before the
-     * clocks have caught up with the tokens.
+     * Returns how many microseconds ahead of the wall clock a node's fencing tokens restart after a shortened
+     * quarantine. The lead equals the time that was skipped, so as much clock skew is tolerated as after a full
+     * quarantine. It must not be greater, or the next quarantine could end before the clocks have caught up with the
+     * tokens.
      */
     long clockLeadMicros(long watchedFor, long maxLeaseNanos) {
         return Math.max(0, maxLeaseNanos - watchedFor) / 1000;
     }
 
     /**
-     * Whether a node may be admitted although too few others could be read. Mutual exclusion still holds, but the order
-     * of fencing tokens then depends on wall clocks.
+     * Whether a node's quarantine may end although too few other nodes have reported their greatest fencing token.
+     * Mutual exclusion still holds, but the order of fencing tokens then depends on wall clocks.
      */
     boolean mayAdmitByClock() {
         return true;
@@ -215,15 +223,17 @@ class SafetyRules {
     }
 
     /**
-     * A restored acknowledgement keeps its age, and also its server, which a later vote may show to have been replaced.
+     * An acknowledgement is restored from the lease file unchanged. It keeps its timestamp, so that a restart does not
+     * extend the lease. It also keeps its server, so that it can be cancelled if that server turns out to have been
+     * replaced.
      */
     Acknowledgement restoreAcknowledgement(Acknowledgement saved, Tick now) {
         return saved;
     }
 
     /**
-     * Backdates an acknowledgement for saving, so that it ends no later than the announced expiry, of which the next
-     * process does not know.
+     * Backdates an acknowledgement before it is saved, so that it ends no later than the lease's early expiry for the
+     * process's exit. That expiry is not saved itself, so the next process would otherwise hold the lease too long.
      */
     Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
         return new Acknowledgement(
@@ -231,8 +241,8 @@ class SafetyRules {
     }
 
     /**
-     * The granted validity is restored unchanged. The application has not noticed the restart and still relies on it,
-     * and a hand-over continues.
+     * The granted validity is restored unchanged. The application has not noticed this process's restart, and still
+     * relies on that validity. A hand-over that had begun also stays in effect.
      */
     GrantedValidity restoreGrantedValidity(GrantedValidity saved, Tick now) {
         return saved;
@@ -261,7 +271,10 @@ class SafetyRules {
 
     // The rules for external nodes. Membership explains how they work together.
 
-    /** How many voters must record a new server, so that every quorum with the old server contains one of them. */
+    /**
+     * How many voting servers must list a new server as a member before it replaces the old one. Every quorum that
+     * includes the old server then also includes a server that knows of the replacement.
+     */
     int votersNeededToReplace(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
@@ -275,41 +288,43 @@ class SafetyRules {
     }
 
     /**
-     * Every cluster must have confirmed the members of a new set. A cluster that has not may count other servers, and
-     * no server of this set would know.
+     * A new node set may start only after every Kubernetes cluster has confirmed that it reaches the same Redis
+     * servers. Otherwise a cluster could be using other servers unnoticed.
      */
     boolean haveAllClustersConfirmed(int signed, int clusters) {
         return signed == clusters;
     }
 
     /**
-     * An agreement on the members survives a change of clusters only if none is added. An added cluster may have
-     * counted other servers until now, so its confirmation must also last for the whole quarantine.
+     * Whether the clusters' agreement on the servers of a new node set stays valid after the list of clusters has
+     * changed. It does unless a cluster was added. That cluster may have used other servers until now, so the
+     * quarantine must restart.
      */
     boolean keepsAgreement(List<String> asked, List<String> clusters) {
         return asked.containsAll(clusters);
     }
 
     /**
-     * The quarantine for bootstrapping a set is twice {@code maxLeaseDuration}. After an address has moved, a process
-     * may use the old server for one such period, and count its votes for another.
+     * The quarantine of a new node set is twice {@code maxLeaseDuration}. After an address has moved to another server,
+     * a process may keep using the old server for one {@code maxLeaseDuration}. The last vote that it got there may
+     * then stay valid for a second one.
      */
     long bootstrapQuarantineNanos(long maxLeaseNanos) {
         return 2 * maxLeaseNanos;
     }
 
     /**
-     * A server's votes are void if a voter records a newer member for its node index, or a different member with the
-     * same epoch.
+     * Whether a server has been replaced, so that its votes must not count. That is the case if another server lists a
+     * different member for its node index, with the same or a later membership epoch.
      */
     boolean isReplaced(Member server, Member recorded) {
         return recorded.turn() >= server.turn() && !recorded.equals(server);
     }
 
     /**
-     * A server's votes are also void if a voter records an older member for its node index. Epochs restart when most
-     * nodes lose their data, so the greater epoch may be the older one. The exception is a voter that an older version
-     * admitted, which may have no record at all.
+     * Whether a server's votes must not count because another voter still lists a member with a smaller epoch for its
+     * node index. Epochs restart when most nodes lose their data, so the smaller epoch may in fact be the newer one. A
+     * voter that began to vote under an older version of Holdfast is exempt if it lists no member there.
      */
     boolean isUnconfirmed(Member server, Member recorded, Member voter) {
         return recorded.turn() < server.turn()

@@ -107,7 +107,7 @@ public final class Sights {
         return nodeIndexes().filter(place -> place != excluded.place()).boxed().flatMap(place -> voter(place).stream());
     }
 
-    /** Whether another voter records a newer member for this server's node index. */
+    /** Whether another voting server lists a newer server as the member at this server's node index. */
     private boolean isReplaced(Voter server) {
         return otherVoters(server)
                 .anyMatch(other ->
@@ -115,9 +115,10 @@ public final class Sights {
     }
 
     /**
-     * Whether a voter that has not been replaced still records an older member for this server's node index. If the set
-     * must bootstrap again, the server is also unconfirmed unless every server records it. No process writes that
-     * record to the new servers, because it cannot know whether they would have counted a different server.
+     * Whether the other servers have not confirmed this server's membership. That is the case if a voter that has not
+     * itself been replaced still lists an older member at this node index. It is also the case if too few servers vote,
+     * so that the set must start anew, and some server does not list this one. No process adds it to the lists of such
+     * new servers, because none can know whether they would have accepted a different server.
      */
     private boolean isUnconfirmed(Voter server) {
         int place = server.place();
@@ -133,12 +134,18 @@ public final class Sights {
                                 && !isReplaced(other));
     }
 
-    /** Returns the server at this node index if it has been admitted, but its votes do not count. */
+    /**
+     * Returns the server at this node index if it has left quarantine, but its votes do not count because the other
+     * servers' member lists disagree.
+     */
     Optional<Voter> disputedVoter(int place) {
         return voter(place).filter(_ -> countedVoter(place).isEmpty());
     }
 
-    /** Whether enough voters record this server to conclude that the others have only missed its admission. */
+    /**
+     * Whether enough voting servers list this server as a member. Any server that does not list it has then only missed
+     * the update.
+     */
     boolean isConfirmed(Voter server) {
         long records = otherVoters(server)
                 .filter(other -> other.members().memberAt(server.place()).equals(server.member()) && !isReplaced(other))
@@ -147,8 +154,8 @@ public final class Sights {
     }
 
     /**
-     * Whether this server can no longer be confirmed: it has been replaced, or all nodes responded and too few record
-     * it.
+     * Whether it is certain that this server is no member: it has been replaced, or all nodes have responded and too
+     * few of them list it.
      */
     boolean isRefuted(Voter server) {
         return isReplaced(server) || (!signature.isEmpty() && !isConfirmed(server));
@@ -159,7 +166,10 @@ public final class Sights {
         return countedVoters.get(place);
     }
 
-    /** Whether enough servers vote to admit a new one without bootstrapping the set again. */
+    /**
+     * Whether enough servers vote for a new server to join as a replacement. Otherwise the whole node set must start
+     * anew, with a longer quarantine.
+     */
     boolean haveEnoughVoters() {
         long voters =
                 nodeIndexes().filter(place -> countedVoter(place).isPresent()).count();
@@ -189,8 +199,8 @@ public final class Sights {
     }
 
     /**
-     * For each node index, the newest member recorded by a server whose votes count. A newly admitted server inherits
-     * these.
+     * For each node index, the newest member recorded by a server whose votes count. A new server copies these into its
+     * own member list when its quarantine ends.
      */
     Members membersToInherit() {
         return countedVoters.stream()

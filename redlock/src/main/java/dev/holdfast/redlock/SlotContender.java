@@ -255,8 +255,8 @@ final class SlotContender {
     }
 
     /**
-     * Makes an attempt if too few nodes have responded to the first poll, because only an attempt reports the cause to
-     * the listener.
+     * Tries to acquire the lock if too few nodes have responded to a lower-priority waiter's first poll. Polls report
+     * no errors, so only a failed attempt tells the listener that there is no quorum.
      */
     private void attemptIfNoQuorumResponded() {
         if (state == State.WAITING
@@ -278,7 +278,10 @@ final class SlotContender {
         }
     }
 
-    /** Starts an attempt once {@link AttemptLimiter} admits it. Returns false if the contender was cancelled instead. */
+    /**
+     * Starts an attempt, when {@link AttemptLimiter} has room for it. Returns false if the contender was cancelled
+     * instead.
+     */
     private boolean startAttempt() {
         if (state == State.FINISHED || !claimRegistry.mayAcquire()) {
             finish(new Acquisition.Cancelled());
@@ -339,8 +342,8 @@ final class SlotContender {
             return;
         }
         lastRefusal = refusal;
-        // If a quorum voted but the attempt still failed, the lock looks free. Without a backoff, the next attempt
-        // would follow at once.
+        // An attempt can fail although the lock looks free, for example if the quorum was too slow. Back off in that
+        // case, or the next attempt would follow at once.
         boolean looksFree = watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
         if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && looksFree)) {
             startBackoff(roundTripNanos);
@@ -405,7 +408,7 @@ final class SlotContender {
             return;
         }
         if (!queuedWaiter.isJoined()) {
-            return; // Its first poll, at the front of the local queue, triggers the next evaluation.
+            return; // Only in the local queue so far. Its first poll of Redis triggers the next evaluation.
         }
         if (until > 0) {
             acquirableSince = null;
@@ -469,8 +472,8 @@ final class SlotContender {
     }
 
     /**
-     * Handles the timeout of a waiting contender. A contender in {@code lockDelay} continues, because otherwise the
-     * next holder would have to wait for that delay again.
+     * Handles the timeout of a waiting contender. A contender that already has the lease and is waiting out
+     * {@code lockDelay} does not time out. If it gave up, the next holder would have to wait for that delay again.
      */
     private void onTimeout() {
         if (state == State.WAITING) {
@@ -484,8 +487,9 @@ final class SlotContender {
     }
 
     /**
-     * Finishes with this refusal, or schedules a retry if the refusal may be spurious. Callers skip their work after a
-     * refusal, so if all of them were refused because of failed attempts, nobody would do the work.
+     * Finishes with this refusal, or schedules a retry if the refusal may be spurious. A refused caller assumes that
+     * another process does the work. If all callers were refused only because of each other's failed attempts, nobody
+     * would do it.
      */
     private void retryOrGiveUp(Acquisition refusal) {
         if (uncertainRefusalRetries < MAX_UNCERTAIN_REFUSAL_RETRIES

@@ -13,17 +13,20 @@ import java.time.Duration;
  * @hidden
  */
 public enum Standing {
-    /** The waiter's application is working. Waiters of versions without priorities count as this. */
+    /**
+     * The waiter's application is working. This is the highest priority, and also that of waiters from older versions
+     * without priorities.
+     */
     WORKS(0, 24),
     /**
-     * The waiter's application is working, but lacks CPU or has crashed repeatedly. Older versions also rank this
-     * priority correctly.
+     * The waiter's application is working, but lacks CPU or has crashed repeatedly. Older versions do not know this
+     * priority, but still order such a waiter correctly by its queue position.
      */
     DEGRADED(104, 1),
     /**
-     * The waiter's application is running, but has not shown that it would do work under this lock. Older versions also
-     * rank this priority correctly. Their encoding leaves it only a narrow range of queue positions, so a waiter that
-     * arrived 80 days earlier goes ahead of one with the next better preference.
+     * The waiter's application is running, but has not shown that it would do work under this lock. To stay compatible
+     * with older versions, this priority has only a narrow range of queue positions. Its preference ranks are therefore
+     * only about 80 days apart: a waiter that has waited 80 days longer overtakes one with the next better rank.
      *
      * @hidden
      */
@@ -49,20 +52,22 @@ public enum Standing {
     private static final long POSITION_STEP_MICROS = 1_000_000_000_000_000L / 32;
 
     /**
-     * The head start that a waiter gives to others, for each step of its offset. For one preference rank of
-     * {@link #WORKS}, that adds up to more than a notification takes on a busy host.
+     * How long a waiter leaves a free lock to the waiters ahead, for each step of its queue position offset. One
+     * preference rank of {@link #WORKS} is 24 steps, or about 190 ms, which is longer than a notification takes on a
+     * busy host.
      */
     private static final long HEAD_START_PER_STEP_NANOS = Duration.ofMillis(250).toNanos() / 32;
 
     /**
-     * This priority's offset of the queue position, in steps. Other versions read it from the queue, so it must never
-     * change. They put the boundary of a priority 16 steps ahead of this offset.
+     * How far back this priority moves a waiter in the queue, in steps of about a year of arrival time. The value must
+     * never change, because other versions of Holdfast derive a waiter's priority from its queue position. They assume
+     * that a priority's range begins 16 steps before this offset.
      */
     private final double offsetSteps;
 
     /**
-     * The additional offset for each preference rank, in steps. The last rank stays ahead of the next priority's
-     * boundary.
+     * How many steps further back each preference rank moves a waiter in the queue. It is small enough that the last
+     * rank still comes before the next priority.
      */
     private final double stepsPerPreference;
 
@@ -76,10 +81,7 @@ public enum Standing {
         return arrivedAt + (long) (totalOffsetSteps(preference) * POSITION_STEP_MICROS);
     }
 
-    /**
-     * Returns this priority's boundary: a queue position behind all waiters with a higher priority, and ahead of all
-     * others.
-     */
+    /** Returns a queue position that is behind all waiters with a higher priority, and ahead of all others. */
     long boundaryPosition(long wallMicros) {
         long ahead = switch (this) {
             case DEGRADED -> 4 * POSITION_STEP_MICROS;

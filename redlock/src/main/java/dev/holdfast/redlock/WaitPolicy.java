@@ -31,7 +31,10 @@ sealed interface WaitPolicy {
     /** Whether the contender's priority sets its position in the queue. Otherwise it stays behind all other waiters. */
     boolean usesPriority();
 
-    /** Whether the waiting contender replaces its own watch with the one that this process's waiters share. */
+    /**
+     * Whether a waiting contender uses the observations of the lock that this process's waiters share, instead of its
+     * own.
+     */
     boolean usesSharedWatch();
 
     /** Whether the contender retries after its timeout if the refusal may be due only to others' failed attempts. */
@@ -133,7 +136,10 @@ sealed interface WaitPolicy {
             return refusal instanceof Acquisition.Kept;
         }
 
-        /** Allows the rest of the holder's lease plus one poll interval, or no wait if too few nodes have responded. */
+        /**
+         * Waits for the rest of the holder's lease plus one poll interval. Does not wait at all if too few nodes have
+         * responded.
+         */
         @Override
         public OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now) {
             long remainingLeaseNanos = watch.nanosUntilAcquirable(waiterId, startedAt, now);
@@ -159,8 +165,9 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Whether any node showed a renewal, or a quorum showed a new holder. A new holder needs a quorum, because a
-         * minority may show a failed attempt. Also records the first holder.
+         * Whether any node showed a renewal, or a quorum showed a new holder. A new holder counts only with a quorum,
+         * because a record on fewer nodes may come from a failed attempt. As a side effect, this remembers the first
+         * holder that it sees.
          */
         private boolean sawLiveHolder(RecordWatch watch) {
             Optional<String> holding = watch.holderAttemptId(startedAt);
@@ -195,8 +202,8 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Allows a whole lease plus one poll interval after a split vote. Two contenders may have split the two nodes
-         * that respond, and one of them must still win.
+         * Waits for a whole lease plus one poll interval after a split vote, and otherwise not at all. With one of
+         * three nodes down, two contenders may each get one vote. If both gave up, neither would get the free lock.
          */
         @Override
         long timeoutNanosIfExpiryUnknown(Acquisition lastRefusal) {
@@ -209,9 +216,9 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Stops if the lock became free before the first holder's lease expired. That holder released the lock, so it
-         * was alive, whatever the wall clocks said. After the expiry, a free lock only means that contenders have split
-         * the votes.
+         * Stops if the lock became free before the first observed holder's lease expired. That holder released the
+         * lock, so it was alive, even if its lease looked expired by the wall clock. Once its lease has expired, the
+         * contender keeps trying: a free lock then only means that competing contenders have split the votes.
          */
         @Override
         public boolean shouldStopWhenAvailable(RecordWatch watch) {
