@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The report that a sidecar writes into its pod condition while it does not hold the lock. It is the last part of a
- * {@link ConditionMessage}. Released condition reasons cannot change, and one of them covers several causes, so the
- * report begins with a code that identifies the cause.
+ * {@link ConditionMessage}. The condition's {@code reason} field cannot get new values, and one value covers several
+ * causes. So the report may begin with a code, such as {@code unhealthy:}, that identifies the cause.
  *
  * @param message the human-readable explanation
  */
@@ -57,8 +57,8 @@ public record CandidateReport(Cause cause, String message) {
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
             Matcher found = CODE_PATTERN.matcher(text);
-            // The message takes precedence over the reason, because sidecars of compatibility format 0 always write the
-            // reason NotHeld.
+            // Prefer the cause in the message to the condition's reason, because the oldest sidecars (compatibility
+            // format 0) write the reason NotHeld for every cause.
             Optional<Cause> byMessage = found.find()
                     ? findFirst(cause -> cause.code.equals(found.group(1)))
                     : findFirst(cause -> !cause.legacyPhrase.isEmpty() && text.contains(cause.legacyPhrase));
@@ -76,8 +76,8 @@ public record CandidateReport(Cause cause, String message) {
     }
 
     /**
-     * Returns the message, prefixed with the cause's code unless it already begins with it, as the messages for
-     * starting and stopping do.
+     * Returns the text for the pod condition: the cause's code, a colon and the message. The code is not repeated if
+     * the message already begins with it, and some causes have no code.
      */
     public String conditionMessage() {
         return message.startsWith(cause.code) ? message : cause.code + ": " + message;
@@ -120,8 +120,8 @@ public record CandidateReport(Cause cause, String message) {
     }
 
     /**
-     * Creates the report of a pod that lacks a lock that it must acquire first. Complete it with {@link #handingOver}
-     * or {@link #watching}.
+     * Creates the report of a pod that must first acquire another of its locks, because a pod acquires its locks in
+     * alphabetical order. Complete it with {@link #handingOver} or {@link #watching}.
      */
     public static CandidateReport lacksEarlierLock() {
         return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock in alphabetical order");
@@ -145,6 +145,10 @@ public record CandidateReport(Cause cause, String message) {
                         + ", or keep the event stream open");
     }
 
+    /**
+     * Creates the report of a pod that takes no shards, because another pod uses a different shard count. {@code its}
+     * is the count of that other pod, and {@code own} is the count of this one.
+     */
     public static CandidateReport otherShardCount(String pod, int its, int own) {
         return new CandidateReport(
                 Cause.OTHER_SHARD_COUNT,
@@ -152,12 +156,15 @@ public record CandidateReport(Cause cause, String message) {
                         + ", so it takes none until all pods with " + its + " have ended");
     }
 
-    /** Returns this report for a pod that is still handing over, and waits for its last granted validity to expire. */
+    /**
+     * Returns a copy whose message adds that the pod is still handing the lock over. That lasts until the validity that
+     * was last granted to the application has expired.
+     */
     public CandidateReport handingOver() {
         return new CandidateReport(cause, "hands over: " + message);
     }
 
-    /** Returns this report for a pod that does not campaign, and only watches the current holder. */
+    /** Returns a copy whose message adds that the pod does not campaign, and names the lock's current holder. */
     public CandidateReport watching(Optional<String> holder) {
         return new CandidateReport(cause, message + ", so it does not campaign; " + campaigning(holder).message);
     }

@@ -15,10 +15,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The structured message of a pod's condition for a lock, such as
- * {@code with holdfast-run, short of CPU, follows pod web-1}. Its parts appear in the order of the record components.
- * The data is encoded in the message because the admission policies of older versions reject new annotations, and
- * because released operators recognize a holder only by the condition's reason.
+ * The structured message of a pod's condition for a lock, such as {@code with holdfast-run, short of CPU, follows pod
+ * web-1}. Its parts appear in the order of the record components. The data is not in annotations, because the
+ * Kubernetes admission policies of older Holdfast versions reject new annotations. Nor is it in the condition's reason,
+ * because released operators recognize a holder only by the reason {@code Held}.
  *
  * @param nextShards the new shard count from {@link LockFile#nextShards} that the sidecar confirms; 0 for none
  * @param report the text of a {@link HoldReport}, a {@link ShardReport} or a {@link CandidateReport}
@@ -43,14 +43,17 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         SHORT_OF_CPU("short of CPU, "),
         /** The pod has the priority {@code failing}, because its containers are not running. */
         FAILING("failing, "),
-        /** The application has never requested this Leader lock. A {@code WhenHeld} pod never sets this flag. */
+        /**
+         * The application has never requested this Leader lock. A pod with the start policy {@code WhenHeld} never sets
+         * this flag.
+         */
         NEVER_ASKED("never asked, "),
         /**
-         * The application actively wants this Leader lock: it has a worker for it, or keeps polling. An idle holder
-         * hands over to such a pod.
+         * The application actively wants this Leader lock: it has a worker for it, or keeps polling. A holder whose own
+         * application is not using the lock hands it over to such a pod.
          */
         ASKING("asking, "),
-        /** The sidecar applies a {@link LockFile#handOverTimeout}. */
+        /** The sidecar is using a {@link LockFile#handOverTimeout} from the lock's settings, instead of its default. */
         HAND_OVER_TIMEOUT("with handOverTimeout, ");
 
         private final String text;
@@ -60,8 +63,9 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         }
 
         /**
-         * Whether this flag is written for a pod that does not hold the lock for this cause. No flag is written while a
-         * sidecar starts or stops, because released operators recognize those states by the message's first word.
+         * Whether this flag appears in the message of a pod that, for the given cause, does not hold the lock. No flag
+         * is written while a sidecar starts or stops, because released operators recognize those states by the
+         * message's first word.
          */
         private boolean isShownWith(Cause cause) {
             return switch (this) {

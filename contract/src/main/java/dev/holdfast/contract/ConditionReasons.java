@@ -9,7 +9,7 @@ public final class ConditionReasons {
     /** The pod is a standby, and would acquire the lock if it were free. */
     public static final String CAMPAIGNING = "Campaigning";
 
-    /** Too few Redis nodes can vote to form a quorum. */
+    /** There is no quorum: too many Redis nodes are unreachable, or are quarantined after a possible data loss. */
     public static final String NO_QUORUM = "NoQuorum";
 
     /** The pod neither holds the lock nor campaigns for it. */
@@ -18,7 +18,7 @@ public final class ConditionReasons {
     /** The pod does not campaign, because the lock has {@code spec.suspend}. */
     public static final String SUSPENDED = "Suspended";
 
-    /** The operator has corrected a condition that wrongly said {@link #HELD}. */
+    /** The pod no longer holds the lock, but its condition still said {@link #HELD}, so the operator overwrote it. */
     public static final String SUPERSEDED = "Superseded";
 
     private ConditionReasons() {}

@@ -36,7 +36,7 @@ public final class DurationText {
 
     private static final BigInteger NANOS_PER_SECOND = BigInteger.valueOf(1_000_000_000);
 
-    /** The Greek letter mu. Go prints the micro sign, but also parses this lookalike. */
+    /** The Greek letter mu (U+03BC). Go writes microseconds with the micro sign (U+00B5), but parses both. */
     private static final String GREEK_MU = "\u03bc";
 
     private static final Map<String, Duration> UNITS = Map.of(

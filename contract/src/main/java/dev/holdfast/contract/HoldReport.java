@@ -6,8 +6,8 @@ import java.util.regex.Pattern;
 
 /**
  * The fencing token and slot that a holder's sidecar reports, both in a pod annotation and in its condition's message.
- * The annotation may be missing: sidecars of compatibility format 0 do not write it, and an older admission policy may
- * deny it.
+ * The annotation may be missing: the oldest sidecars (compatibility format 0) do not write it, and the Kubernetes
+ * admission policy of an older Holdfast version may deny the write.
  *
  * @param token the fencing token
  * @param slot the pod's zero-based index among the lock's holders

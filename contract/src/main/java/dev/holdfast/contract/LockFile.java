@@ -24,7 +24,8 @@ import java.util.stream.Stream;
  * @param nextShards the upcoming shard count, which sidecars {@linkplain ConditionMessage#readyFor confirm}; 0 if no
  *     change is pending
  * @param leaseLimit the maximum lease duration of a Mutex lock; empty if only the node set limits its leases
- * @param idleUntil the event until which a pod counts as idle; empty if no pod does, as in the files of older operators
+ * @param idleUntil the event that ends a new pod's low priority, see {@link IdleUntil}; empty if no pod starts with
+ *     that priority, as in the files of older operators
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the sidecar's default. In mode Shards, it
  *     comes from {@code spec.shardHandOverTimeout}
  */
@@ -53,8 +54,8 @@ public record LockFile(
     public static final String SUFFIX = ".json";
 
     /**
-     * A placeholder for the Redis addresses, which makes an older sidecar reject the file. It is not a valid address,
-     * so that sidecar quotes it in its error message.
+     * Written in place of the Redis addresses when older sidecars must reject the file, because they would ignore its
+     * lease limit. Such a sidecar quotes this invalid address in its error message, which tells the user what is wrong.
      */
     private static final String NEEDS_NEWER_SIDECAR_PLACEHOLDER =
             "none, because this lock's maxLeaseDuration needs a newer sidecar";
@@ -260,8 +261,9 @@ public record LockFile(
     }
 
     /**
-     * Returns how long a Redis node that has lost its data must not vote. That outlasts every lease that a sidecar of
-     * any version can take with this file. For shards it covers two leases, which is the lifetime of a roster entry.
+     * Returns the quarantine that this lock needs: how long a Redis node must not grant it after losing its data. By
+     * then, every lease that a sidecar of any version could take with this file has expired. For a Shards lock it lasts
+     * two leases, which is how long Redis keeps a pod's entry in the lock's member list.
      */
     public Duration quarantine() {
         Duration lease = switch (mode) {
@@ -384,15 +386,15 @@ public record LockFile(
     }
 
     /**
-     * The event until which a pod counts as idle. After it has happened once, the pod counts as able to do the work of
-     * a Leader lock.
+     * The event that shows that a pod could do the work of a Leader lock. Until it has happened once, the pod has the
+     * low priority {@code idle} among the lock's standbys.
      */
     public enum IdleUntil {
-        /** The pod is idle until its application has requested the lock. */
+        /** The pod has the priority {@code idle} until its application has requested the lock. */
         Asked,
         /**
-         * The pod is idle until its containers have been ready. Behind a Service or a readiness gate, an application
-         * works without ever requesting the lock.
+         * The pod has the priority {@code idle} until its containers have been ready once. This is for applications
+         * behind a Service or a readiness gate, which do their work without ever requesting the lock.
          */
         Ready;
 
@@ -444,8 +446,8 @@ public record LockFile(
         }
 
         /**
-         * Parses and validates a health check. The ranges are checked here rather than in the constructor, because the
-         * operator must not fail on a lock that is already stored.
+         * Parses a health check, and validates the ranges of its values. The constructor does not validate them,
+         * because the operator calls it for existing DistributedLocks, and must not fail on one with an invalid value.
          */
         private static AppHealth ofJson(JsonMap json) {
             AppHealth read = new AppHealth(
@@ -525,8 +527,8 @@ public record LockFile(
             if (external) {
                 json.put("external", true);
             }
-            // A shared set uses a different key, so that an older sidecar finds no Redis nodes. It would mistake a pod
-            // of the same name in another cluster for itself.
+            // A set that several clusters share uses a different JSON key, so that an older sidecar finds no Redis
+            // nodes. That sidecar would mistake a pod of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
             if (isLimited) {
                 json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));

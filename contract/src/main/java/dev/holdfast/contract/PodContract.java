@@ -71,8 +71,8 @@ public final class PodContract {
     public static final String WAIT_ARGUMENT = "--wait-for-locks";
 
     /**
-     * The annotation that gates container creation in a pod with a {@link #WAIT_CONTAINER}. It is {@code true}, or
-     * empty while the kubelet must not create any container.
+     * The pod annotation that controls whether the kubelet may create containers, in a pod with a
+     * {@link #WAIT_CONTAINER}. The value {@code true} allows it, and an empty value prevents it.
      */
     public static final String MAY_START_ANNOTATION = "holdfast.dev/may-start";
 
@@ -84,8 +84,8 @@ public final class PodContract {
 
     /**
      * The namespace label that selects the default node set. With the value {@link #OWN_NODE_SET}, new locks without
-     * {@code nodeSet} in that namespace use that set. The webhook puts the same label on each such lock, with the set
-     * that it was assigned.
+     * {@code nodeSet} use the namespace's own Redis nodes instead of the cluster's Redis. The webhook also puts this
+     * label on each such lock, to record which set the lock was given.
      */
     public static final String NODES_LABEL = "holdfast.dev/nodes";
 
@@ -102,8 +102,8 @@ public final class PodContract {
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
     /**
-     * The placeholder successor in the {@link ResignRequest} that asks the holder of a suspended lock to release it. It
-     * does not name a real pod.
+     * A dummy successor name for a {@link ResignRequest}, which is not a real pod. It is used to make the holder of a
+     * suspended lock release that lock.
      */
     public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
 
@@ -156,8 +156,8 @@ public final class PodContract {
     }
 
     /**
-     * Returns the name of the pod annotation in which the operator records its own hand-over request: the fencing
-     * token, and the cause unless that is a rollout.
+     * Returns the name of the pod annotation in which the operator records that it has asked this pod to hand the lock
+     * over. The value is the pod's fencing token, followed by the cause if that is not a rollout.
      */
     public static String rolloutAnnotation(String lock) {
         return "rollout.holdfast.dev/" + lock;
@@ -173,8 +173,8 @@ public final class PodContract {
 
     /**
      * Returns the name of the Secret with a lock's configuration, which is also the name of the RoleBinding for its
-     * pods. The configuration lists the servers to which sidecars send the Redis password, so writing it must require
-     * the same permissions as writing the password.
+     * pods. It is a Secret because it lists the servers to which sidecars send the Redis password. Anyone who can
+     * change that list could obtain the password.
      */
     public static String lockObject(String lock) {
         return "holdfast-" + lock + "-lock";
@@ -205,8 +205,8 @@ public final class PodContract {
     }
 
     /**
-     * Like {@link #clusterIpHost}, but only for a node of the cluster's Redis. Sidecars up to 0.0.5 use the ClusterIP
-     * Service only for those nodes.
+     * Returns the host name of a Redis node's ClusterIP Service like {@link #clusterIpHost}, but only for the default
+     * node set (the cluster's Redis). Sidecars up to 0.0.5 use that Service as a fallback only for this set.
      */
     public static Optional<String> fallbackHost(String host) {
         return clusterIpHost(host).filter(_ -> host.startsWith("holdfast-" + CLUSTER_NODE_SET + '-'));

@@ -15,8 +15,9 @@ public final class Preference {
     private Preference() {}
 
     /**
-     * Returns a pod's rank, where 0 is best: the index of the first entry whose labels the pod all has. Pods that match
-     * no entry come last, so with an empty list all pods have rank 0.
+     * Returns a pod's rank, where 0 is best: the index of the first entry that the pod matches. A pod matches an entry
+     * if it has all of that entry's labels. Pods that match no entry come last, so with an empty list all pods have
+     * rank 0.
      */
     public static int rank(List<Map<String, String>> prefer, Map<String, String> labels) {
         int rank = 0;

@@ -49,8 +49,8 @@ public final class SidecarVariables {
     public static final String STATE = "HOLDFAST_STATE";
 
     /**
-     * The variable with a directory for saved leases that the application also uses. It applies only if {@link #STATE}
-     * is not set.
+     * The variable with a directory, such as {@code /dev/shm}, in which the sidecar saves leases across its restarts.
+     * The application's containers can use that directory too. It applies only if {@link #STATE} is not set.
      */
     public static final String SHARED_MEMORY = "HOLDFAST_SHARED_MEMORY";
 
@@ -64,8 +64,9 @@ public final class SidecarVariables {
     public static final String MAY_START = "HOLDFAST_MAY_START";
 
     /**
-     * The variable with the maximum time from the last successful liveness probe until the kubelet has killed the
-     * containers, such as {@code 15s}.
+     * The variable with the longest time that the kubelet needs to kill the application's containers, counted from
+     * their last successful liveness probe, such as {@code 15s}. It is set for pods that must stop when they lose a
+     * lock.
      */
     public static final String STOP_WITHIN = "HOLDFAST_STOP_WITHIN";
 

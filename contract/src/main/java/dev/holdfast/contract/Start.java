@@ -15,9 +15,9 @@ public enum Start {
     /** Start once the pod holds all its locks. The sidecar's startup probe does not pass until then. */
     WhenHeld,
     /**
-     * Start as soon as the sidecar's process is running, so an early request may be refused.
-     * {@code kubectl holdfast upgrade} assumes that a sidecar that accepts this value also supports
-     * {@link SidecarVariables#SHARED_MEMORY}.
+     * Start as soon as the sidecar's process is running, so the application's first requests may find its port still
+     * closed. {@code kubectl holdfast upgrade} also uses this value as a version check: it assumes that a sidecar that
+     * accepts it supports {@link SidecarVariables#SHARED_MEMORY} too.
      */
     Immediately;
 
