@@ -17,13 +17,14 @@ public interface ActiveTerm {
     boolean isHandingOver();
 
     /**
-     * The id of the worker that this or an earlier process last {@linkplain #assign assigned}; empty if there is none.
+     * The id of the worker that was last {@linkplain #assign assigned} to this term, possibly before this process
+     * restarted; empty if there is none.
      */
     String worker();
 
     /**
-     * Assigns the term to a worker, and saves the worker's id with the lease. If a hand-over that could be
-     * {@linkplain #prolong prolonged} then ends without a resignation, the worker may still be running, so the next
+     * Records which worker does the work of this term, and saves its id with the lease. A hand-over that waits for the
+     * worker (see {@link #prolong}) then expects it to resign. If it does not, it may still be running, so the next
      * holder waits for {@code lockDelay}.
      *
      * @param worker up to 64 letters, digits, hyphens and underscores
@@ -38,8 +39,8 @@ public interface ActiveTerm {
     Duration promisedFor();
 
     /**
-     * Whether validity may have been granted in this term. False only if it is certain that neither this nor an earlier
-     * process has granted any.
+     * Whether the application may have been granted validity in this term, and so may have begun to work. False only if
+     * it is certain that none was granted, even by an earlier process whose term this one has resumed.
      */
     default boolean hasGrantedValidity() {
         return true;
@@ -48,7 +49,7 @@ public interface ActiveTerm {
     /**
      * Grants validity to a worker that is still stopping. Unlike {@link #promise}, it also extends the validity during
      * a hand-over, up to the hand-over timeout. It extends nothing if the lock is paused, or if the application is
-     * unhealthy, supervised or shutting down.
+     * unhealthy, is shutting down, or runs under a supervisor ({@link Election#supervise}).
      */
     Duration prolong();
 
@@ -56,16 +57,22 @@ public interface ActiveTerm {
     void stopProlonging();
 
     /**
-     * Reserves the term for its worker for one lease duration from now, because a step of the work may block for longer
-     * than its validity. The reservation is saved with the lease. A hand-over that could be {@linkplain #prolong
-     * prolonged} waits for the reservation to expire, up to the hand-over timeout.
+     * Makes a hand-over wait for the worker for one lease duration from now, because a step of its work may block for
+     * longer than its validity. This reservation is saved with the lease. The wait ends at the hand-over timeout, and
+     * applies only where {@link #prolong} would extend the validity.
      */
     void reserveForWorker();
 
-    /** Cancels the {@linkplain #reserveForWorker reservation} of the term for its worker. Call it when the worker has stopped. */
+    /**
+     * Cancels {@link #reserveForWorker}, so that a hand-over no longer waits for the worker. Call it when the worker
+     * has stopped.
+     */
     void cancelWorkerReservation();
 
-    /** How long the term remains {@linkplain #reserveForWorker reserved} for its worker; zero if it is not reserved. */
+    /**
+     * How much longer a hand-over would wait for the worker because of {@link #reserveForWorker}; zero if there is no
+     * reservation.
+     */
     Duration remainingWorkerReservation();
 
     /** The time until the next lease renewal is due; zero if it is overdue. */

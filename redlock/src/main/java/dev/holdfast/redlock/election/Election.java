@@ -121,7 +121,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * The current reading of this process's clocks for elapsed time.
+     * The current time, as a {@link Tick} for measuring elapsed time.
      *
      * @hidden
      */
@@ -202,7 +202,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Undoes {@link #supervise}. Call it when the supervisor has exited for good and has no term.
+     * Undoes {@link #supervise}. Call it when the application's supervisor has exited for good, and is not running the
+     * application for a term.
      *
      * @hidden
      */
@@ -322,8 +323,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Whether this process could take the lock now if it did not back off, because the lock is free or its holder has
-     * not renewed for a whole lease. False while this process leads. See {@link Contender#isTakeable}.
+     * Whether the lock is available to this process, ignoring its own backoff: the lock is free, or its holder has not
+     * renewed for a whole lease. False while this process leads. See {@link Contender#isTakeable}.
      *
      * @hidden
      */
@@ -342,8 +343,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Submits an input to the state machine and returns its result. The result is false if the election is not running,
-     * or if an observer throws.
+     * Runs a call on the election's event loop, and returns its result. The result is false if the election is not
+     * running, or if an observer throws.
      */
     private CompletableFuture<Boolean> submitForResult(Supplier<CompletableFuture<Boolean>> input) {
         CompletableFuture<Boolean> response = new CompletableFuture<>();
@@ -416,16 +417,16 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Sets a guard for the start of a shard's term. A newly acquired lease that fails the guard is released before any
-     * listener is notified of it.
+     * Sets a check that a newly acquired shard must pass before its term starts. If it fails, the lease is released
+     * before any listener is notified of it.
      */
     void setTermStartGuard(Predicate<Lease> guard) {
         state.setTermStartGuard(guard);
     }
 
     /**
-     * Sets a guard for a shard's hand-over: {@link ActiveTerm#prolong} extends the validity only while the guard
-     * passes.
+     * Sets a check for extending the validity during a shard's hand-over. {@link ActiveTerm#prolong} extends it only
+     * while the check passes.
      */
     void setProlongGuard(Predicate<Lease> guard) {
         state.setProlongGuard(guard);

@@ -26,7 +26,7 @@ final class ElectionCandidacy {
     private Duration backoff = Duration.ZERO;
     private Tick backoffStartedAt;
 
-    /** Whether more than {@link #DEFAULT_BACKOFF} of the current campaign's backoff is left. */
+    /** Whether this process will not try to acquire the lock for longer than {@link #DEFAULT_BACKOFF} from now. */
     private volatile boolean isInLongBackoff;
 
     private @Nullable Contender campaigningContender;
@@ -60,13 +60,19 @@ final class ElectionCandidacy {
         }
     }
 
-    /** Starts a backoff: for this long from now, contenders that are started leave the lock to other processes. */
+    /**
+     * Starts a backoff of the given length. A campaign that begins during it does not try to acquire the lock until the
+     * backoff has ended.
+     */
     void startBackoff(Duration duration) {
         backoff = duration;
         backoffStartedAt = redlock.now();
     }
 
-    /** Starts a contender after the remaining backoff, and keeps its priority up to date until {@link #endCampaign}. */
+    /**
+     * Starts a contender, which tries to acquire the lock once the backoff has ended. Changes of the priority are
+     * passed on to it until {@link #endCampaign}.
+     */
     void startCampaign(Contender contender) {
         campaigningContender = contender;
         Duration left = backoff.minusNanos(redlock.now().leastSince(backoffStartedAt));

@@ -15,16 +15,19 @@ interface ElectionDriver {
      */
     void start(ElectionState state);
 
-    /** Queues an input for the event loop. The input never runs within this call. */
+    /** Queues a task (an input of the state machine) for the event loop. The task never runs within this call. */
     void submit(Runnable input);
 
     /**
-     * Submits the input when {@code work} has succeeded or failed, or after the timeout, whichever is first. A timeout
-     * may complete {@code work} itself.
+     * Queues a task for the event loop when {@code work} has succeeded or failed, or after the timeout, whichever is
+     * first. On a timeout, the driver may complete {@code work} exceptionally.
      */
     void submitAfter(CompletableFuture<?> work, Duration timeout, Runnable input);
 
-    /** Whether the event loop is running, so that each input that was submitted before this call is certain to run. */
+    /**
+     * Whether the event loop has started and has not exited. If so, each task that was submitted before this call is
+     * certain to run.
+     */
     boolean isRunning();
 
     /** Whether the calling code is running on the event loop, as part of an input. */

@@ -38,7 +38,8 @@ public sealed interface ElectionEvent {
     record HolderChanged(Optional<Holder> holder) implements ElectionEvent {}
 
     /**
-     * The quorum is lost: too few Redis nodes can vote. The refusal lists the nodes that cannot, each with its reason.
+     * The quorum is lost: too few Redis nodes can vote. {@code refusal} lists the nodes that cannot, such as
+     * unreachable or quarantined ones, each with its reason.
      */
     record NoQuorum(Acquisition.NoQuorum refusal) implements ElectionEvent {}
 
@@ -57,7 +58,10 @@ public sealed interface ElectionEvent {
         FEWER_HOLDERS,
         /** The application is unhealthy or is not running. */
         UNHEALTHY,
-        /** This process lost a lock that it must hold before this one. */
+        /**
+         * This process lost another lock, which comes before this one in the lock order and is a condition for holding
+         * it.
+         */
         OUT_OF_ORDER,
         /** The election was stopped or closed. */
         STOPPED,

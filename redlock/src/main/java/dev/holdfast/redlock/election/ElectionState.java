@@ -82,15 +82,15 @@ import org.jspecify.annotations.Nullable;
 class ElectionState {
 
     /**
-     * The maximum time that a release waits for listeners, and then again for the Redis nodes. It is long enough for
-     * applications that follow the events to learn of the loss before another holder starts, even if this process gets
-     * very little CPU. It is limited so that a hung listener cannot keep the lock.
+     * The maximum time that a release waits for listeners, and then again for the Redis nodes. Even if this process
+     * gets very little CPU, that is long enough to notify the application of the loss before another holder starts. It
+     * is limited so that a hung listener cannot keep the lock.
      */
     static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * The backoff before the next campaign for a shard, after {@link ShardMembership#tryAdmitLease} has rejected an acquired
-     * lease.
+     * The backoff before campaigning for a shard again, after this pod acquired it but was not allowed to use it. See
+     * {@link ShardMembership#tryAdmitLease}.
      */
     private static final Duration REJECTED_LEASE_BACKOFF = Duration.ofMillis(250);
 
@@ -129,7 +129,8 @@ class ElectionState {
     /** The fencing token of the last term in which the supervised application has confirmed a graceful stop. */
     private volatile long confirmedStopToken;
 
-    // Only inputs write these fields, except that a resumed term sets the phase before the first input.
+    // Only the event loop writes these fields. The exception is the phase, which a resumed term sets before the loop
+    // runs its first task.
     private volatile ElectionPhase phase = new Idle();
     private volatile Lock lock;
     private volatile Set<Condition> unmetConditions = Set.of();
@@ -239,8 +240,8 @@ class ElectionState {
     }
 
     /**
-     * Prevents any new term from starting, even if its acquired lease is already queued as an input. A call of
-     * {@link #stop} or {@link #releaseNowAndStop} must follow.
+     * Prevents any new term from starting, even if a lease was just acquired and the event loop has not handled that
+     * yet. A call of {@link #stop} or {@link #releaseNowAndStop} must follow.
      */
     void markStopping() {
         isStopping = true;
@@ -265,10 +266,12 @@ class ElectionState {
         return resumeResult;
     }
 
-    // The following methods are the inputs. Only the driver's event loop calls them.
+    // The following methods handle the state machine's inputs, which are API calls and events. Only the driver's event
+    // loop calls them.
 
     /**
-     * Announces a resumed term to the listeners, and continues its hand-over, if there is one. This is the first input.
+     * Announces a resumed term to the listeners, and continues its hand-over, if there is one. The event loop calls
+     * this before anything else.
      */
     void continueResumedTerm() {
         Term term = phase.term();
@@ -373,7 +376,10 @@ class ElectionState {
         }
     }
 
-    /** Begins a hand-over, or merges the arguments into the one in progress. Returns whether this process leads. */
+    /**
+     * Begins a hand-over. If one is in progress, only updates it with these arguments, see {@link Term#requestEnd}.
+     * Returns whether this process leads.
+     */
     boolean handOver(Reason reason, String successor, Duration backoff) {
         Term term = phase.term();
         if (term != null && term.requestEnd(reason, successor, backoff, redlock.now())) {
@@ -394,8 +400,8 @@ class ElectionState {
     }
 
     /**
-     * Names the shard's planned standby as the successor, unless the term has one. Otherwise the longest waiter would
-     * get the shard, and in a rollout that is an old pod, which stops next.
+     * Names the shard's planned standby as the successor, unless a successor is already named. Otherwise the pod that
+     * has waited longest would get the shard. In a rollout that is an old pod, so the shard would soon move again.
      */
     private void nameStandbyAsSuccessor() {
         Term term = phase.term();
@@ -483,7 +489,7 @@ class ElectionState {
                 case LeaseEvent.AtRisk risk -> emit(new ElectionEvent.AtRisk(token, risk.validFor()));
                 case LeaseEvent.Recovered safe -> emit(new ElectionEvent.Recovered(token, safe.validFor()));
                 case LeaseEvent.Overdue _ -> handOver(Reason.MAX_HOLD, "", ElectionCandidacy.DEFAULT_BACKOFF);
-                // The engine releases a lost lease.
+                // No release is needed here, because the engine releases a lost lease itself.
                 case LeaseEvent.Ended _ ->
                     submitWhenDoneOrTimedOut(endTerm(term, Reason.LOST), () -> onReleaseFinished(term));
             }
@@ -497,9 +503,10 @@ class ElectionState {
     }
 
     /**
-     * Delays the end of a hand-over while the term is reserved for a worker, up to the hand-over timeout or
-     * {@code maxHold}. A worker resigns when it has stopped, so one that has not resigned may still be running. If the
-     * wait ends that way, the next holder waits for {@code lockDelay}.
+     * Delays the end of a hand-over until the worker's {@linkplain ActiveTerm#reserveForWorker reservation} expires,
+     * but not beyond the hand-over timeout or {@code maxHold}. A worker that has stopped resigns, which ends the term
+     * at once. If it has not resigned by the end of the wait, it may still be running, so the next holder waits for
+     * {@code lockDelay}.
      */
     private void awaitWorker(Term term) {
         if (phase.term() != term) {
@@ -621,7 +628,10 @@ class ElectionState {
                         .toArray(CompletableFuture[]::new));
     }
 
-    /** Creates the contender of one campaign, and submits its events as inputs of the state machine. */
+    /**
+     * Creates the {@link Contender} that waits for the lock in one campaign, and forwards its events to the election's
+     * event loop.
+     */
     private final class CampaignListener implements Contender.Listener {
         private final Contender contender = redlock.contend(lock, Contender.FOREVER, this);
         private @Nullable Lease acquiredLease;
@@ -653,8 +663,8 @@ class ElectionState {
     }
 
     /**
-     * Receives the resumed lease of an earlier process and restores its term. It sets the phase directly, so that the
-     * application can be granted validity before the election starts.
+     * Restores a term after a restart, once the engine has resumed the saved lease. It sets the phase directly instead
+     * of through the event loop, so that the application can be granted validity before that loop starts.
      */
     private final class ResumeListener implements Contender.Listener {
         private final Term.SavedState savedState;

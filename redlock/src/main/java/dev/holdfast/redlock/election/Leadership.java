@@ -8,7 +8,7 @@ import java.util.Optional;
 /** This process's state in an election, at one instant. */
 public sealed interface Leadership {
 
-    /** This process does not know yet whether a quorum of Redis nodes can vote. */
+    /** This process has just started, and does not know yet whether a quorum of Redis nodes is available. */
     record Starting() implements Leadership {}
 
     /**

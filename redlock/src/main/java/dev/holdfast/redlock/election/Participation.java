@@ -15,14 +15,16 @@ public sealed interface Participation {
     record Absent() implements Participation {}
 
     /**
-     * The application is polling for shards, but no quorum of Redis nodes has stored this process's roster entry yet.
+     * The application is polling for shards, but this process is not yet in the roster (the lock's member list) on a
+     * quorum of Redis nodes.
      *
      * @hidden
      */
     record Joining() implements Participation {}
 
     /**
-     * This process is a member of the roster. It may still own no shard, if there are more pods than shards.
+     * This process is in the roster, the list of the pods that share the shards. It may still own no shard, if there
+     * are more pods than shards.
      *
      * @hidden
      */

@@ -46,8 +46,9 @@ final class QuorumState {
     }
 
     /**
-     * Applies an attempt that failed for lack of a quorum, and returns an event if the quorum was unknown so far. At
-     * startup no node counts as voting yet, so only a failed attempt proves that the quorum is really missing.
+     * Handles an attempt to acquire the lock that failed for lack of a quorum. Returns a {@code NoQuorum} event only if
+     * the quorum's status was still unknown. At startup no Redis node counts as available yet, so it takes a failed
+     * attempt to prove that the quorum is really missing.
      */
     Optional<ElectionEvent> onRefusal(Acquisition.NoQuorum refusal) {
         return status == Status.UNKNOWN ? markQuorumLost(refusal) : Optional.empty();

@@ -8,8 +8,8 @@ import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 
 /**
- * One pod's entry in the roster of a sharded lock. It is stored as space-separated fields, to which later versions may
- * append more.
+ * One pod's entry in the roster, which is the list of a sharded lock's pods in Redis. It is stored as space-separated
+ * fields, to which later versions may append more.
  *
  * @param joinedAtMicros when the pod joined, in microseconds by its own wall clock
  * @param sequence increases with each change, so that readers can discard the older entry of a Redis node that missed a
@@ -17,8 +17,8 @@ import java.util.function.BinaryOperator;
  * @param shardCount the lock's shard count, as this pod is configured
  * @param ownedShardMask a bit mask of the shards that the pod holds and is not handing over
  * @param awaitedShardMask a bit mask of the shards that the pod is contending for
- * @param gracePeriodMillis the grace period for which the entry stays after the pod counts as lost. During it, the entry only
- *     keeps out pods with a different shard count, because this pod's application may still be working
+ * @param gracePeriodMillis how long the entry stays in Redis after the pod's membership has timed out. The pod's
+ *     application may still be working then, so the entry keeps pods with a different shard count from joining
  * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock,
  *     or runs an older version
  * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}; false for older versions
@@ -166,15 +166,15 @@ record RosterEntry(
         return state == MemberState.TAKES || state == MemberState.FULL;
     }
 
-    /** Whether the pod's application may be working on a shard, now or soon. */
+    /** Whether the pod's application may be working on a shard, now or soon. Only such an entry has a grace period. */
     boolean mayBeWorking() {
         return gracePeriodMillis > 0;
     }
 
     /**
-     * The maximum lease duration that this entry's grace period covers, in milliseconds. The grace period lasts two
-     * such leases: one in which the pod still considers itself a member, and one in which its last granted validity
-     * expires.
+     * The longest lease, in milliseconds, that the pod can safely hold with this entry: half of the grace period. A pod
+     * that loses contact with Redis still considers itself a member for one lease. Its application may then work for
+     * one more lease, until its last granted validity expires.
      */
     long coveredLeaseMillis() {
         return gracePeriodMillis / 2;

@@ -110,8 +110,8 @@ final class ShardDemand {
     }
 
     /**
-     * How many more nanoseconds the pod takes part without another poll. It is 0 if the pod does not take part, and
-     * {@link Long#MAX_VALUE} while an event stream is open.
+     * How many more nanoseconds the pod keeps sharing the shards if its application does not poll again. It is 0 if the
+     * pod is not sharing them, and {@link Long#MAX_VALUE} while an event stream is open.
      */
     long remainingParticipationNanos(Tick now, Duration lease) {
         if (isStopped || isPaused || resignedAt != null) {
@@ -133,8 +133,8 @@ final class ShardDemand {
     }
 
     /**
-     * The reason with which the pod gives up its shards when it does not take part. A poll timeout counts as
-     * {@link Reason#UNHEALTHY}, because the unresponsive application may still be working.
+     * The reason to report when the pod gives up all its shards. A poll timeout counts as {@link Reason#UNHEALTHY},
+     * because the unresponsive application may still be working.
      */
     Reason leaveReason() {
         if (isStopped) {

@@ -20,9 +20,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains this pod's membership in the roster of a sharded lock while its application wants shards. It polls the
- * roster, refreshes the pod's entry with each poll, and has {@link ShardPlanExecutor} act on the result. If no quorum stores
- * the entry, the last plan stays in effect for one lease. Thread-safe, and never blocks.
+ * Maintains this pod's membership in the roster (a sharded lock's list of pods, in Redis) while its application wants
+ * shards. It polls the roster, refreshes the pod's entry with each poll, and has {@link ShardPlanExecutor} act on the
+ * result. If no quorum stores the entry, the last plan stays in effect for one lease. Thread-safe, and never blocks.
  *
  * <p>Pods with different shard counts must not work at the same time. So a pod reads the roster before it writes its
  * entry, and again with the write, and stays out if it finds a different count. Of two such pods, at most one joins.
@@ -31,7 +31,7 @@ final class ShardMembership {
 
     /**
      * How long the membership must be unchanged before shards are rebalanced. In a rollout, the next old pod usually
-     * stops sooner, which avoids needless moves.
+     * stops within this time, so shards are not moved to a pod that is about to stop.
      */
     private static final Duration REBALANCE_DELAY = Duration.ofSeconds(5);
 
@@ -80,24 +80,28 @@ final class ShardMembership {
     private boolean mayHaveStoredEntry;
 
     /**
-     * When the roster last showed the entry of an earlier process of this pod, whose granted validity may not have
-     * expired.
+     * When the roster last showed an entry that this pod wrote before this process started; null if it never did. The
+     * application may still be working under a validity that the earlier process granted.
      */
     private @Nullable Tick predecessorSeenAt;
 
     private long predecessorLeaseMillis;
 
     /**
-     * The maximum lease duration that this pod's roster entry covers, whether or not the Redis nodes have received its
-     * latest write.
+     * The longest lease that this pod may accept, so that its roster entry outlasts the lease. It shrinks as soon as a
+     * shorter-lived entry is sent, but grows only once a quorum has stored a longer-lived one.
      */
     private long coveredLeaseMillis;
 
-    /** When this pod sent the last member entry that a quorum has stored; null if it has not joined, or has left. */
+    /**
+     * The send time of the last write that renewed this pod's membership on a quorum of Redis nodes; null if the pod
+     * has not joined, or has left.
+     */
     private @Nullable Tick membershipRenewedAt;
 
     /**
-     * When this pod last wrote an entry that keeps out pods with a different shard count, as a member or while leaving.
+     * The send time of this pod's last successful roster write, as a member or while leaving. Until that entry expires,
+     * pods with a different shard count cannot join.
      */
     private @Nullable Tick entryWrittenAt;
 
@@ -107,7 +111,7 @@ final class ShardMembership {
     private Environment.Timer nextPollTimer = () -> {};
 
     /**
-     * Creates a keeper, which does nothing until {@link #start} is called.
+     * Creates the membership, which does nothing until {@link #start} is called.
      *
      * @param localPod this pod's name, Kubernetes node and shard count
      * @param onParticipationChanged runs after each change of {@link #participation} or {@link #elections}
@@ -154,8 +158,9 @@ final class ShardMembership {
             if (planExecutor.ownedShardMask() != 0) {
                 shardDemand.recordPoll(environment.now(), shardDemand.acceptsShards(), leaseDuration.get());
             } else if (hasWorker()) {
-                // The resumed shards are being handed over. The pod can keep them while their worker stops only if it
-                // is in the roster.
+                // The shards that were resumed after a restart are all being handed over. Join the roster anyway,
+                // without accepting more shards, because only a pod in the roster can keep them until their worker has
+                // stopped.
                 shardDemand.recordPoll(environment.now(), false, leaseDuration.get());
             }
             needsEarlyPoll = true;
@@ -233,8 +238,9 @@ final class ShardMembership {
     }
 
     /**
-     * Switches to the pending shard count, once this pod holds no shard and has withdrawn its old entry from a quorum.
-     * An earlier switch would overwrite the old entry while it still protects running work.
+     * Switches to the pending shard count, once this pod holds no shard and has withdrawn its old roster entry from a
+     * quorum. An earlier switch would overwrite that entry, so pods with the new count could start while work under the
+     * old count is still running.
      */
     private void finishResize() {
         if (pendingResizeElections != null
@@ -263,7 +269,7 @@ final class ShardMembership {
 
     /**
      * Applies a change to the application's {@link ShardDemand}, and acts on it without waiting for the Redis nodes.
-     * Returns whether the change makes this pod start taking part.
+     * Returns true if the pod did not want shards before the change, and does now.
      */
     synchronized boolean updateDemand(BiConsumer<ShardDemand, Tick> change) {
         Tick now = environment.now();
@@ -280,8 +286,8 @@ final class ShardMembership {
             onHeldShardsChanged();
         }
         if (wasPresent && !isParticipating(now)) {
-            // Write to the roster now. Standbys must see that this pod is leaving before its shards arrive, or they
-            // would take them for a surplus and pass them on.
+            // Write to the roster now, so that the standbys know that this pod is leaving before they receive its
+            // shards. Otherwise they would conclude that they have too many shards, and hand them over again.
             lastPollAt = null;
             scheduleNextPoll();
         }
@@ -339,8 +345,9 @@ final class ShardMembership {
     }
 
     /**
-     * Makes the moves that need no fresh roster. Hands over all shards if the application has left or this pod's entry
-     * is expiring, and stops contending if the application accepts no more shards.
+     * Gives up the shards that this pod must not have, without waiting for the next roster poll. It hands over all
+     * shards if the application no longer wants any, or if this pod's roster entry is expiring. If the application only
+     * accepts no more shards, it stops contending for new ones.
      */
     private void giveUpUnwantedShards(ShardPlanExecutor executor, Tick now) {
         if (!isParticipating(now)) {
@@ -374,7 +381,8 @@ final class ShardMembership {
             return;
         }
         Tick now = environment.now();
-        // The jitter breaks the tie between two pods with different shard counts that have both backed off.
+        // Two pods with different shard counts that join at the same time both withdraw. The jitter lets one of them be
+        // first in the next attempt.
         double intervalNanos = (needsEarlyPoll ? POLL_INTERVAL_AFTER_CHANGE : pollInterval()).toNanos()
                 * (1 + environment.random().nextDouble() / 8);
         long due = lastPollAt == null ? 0 : Math.max(0, (long) intervalNanos - now.leastSince(lastPollAt));
@@ -455,9 +463,9 @@ final class ShardMembership {
     }
 
     /**
-     * Handles a write that a quorum has stored only with the help of quarantined Redis nodes. Such a write extends an
-     * existing membership, because no pod with a different shard count can have joined while this one was a member. It
-     * admits no new member, because those nodes may have forgotten such a pod.
+     * Handles a roster write whose quorum includes quarantined Redis nodes, which may have lost data. If this pod is
+     * already a member, the write renews its membership, because no pod with a different shard count can have joined in
+     * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
      */
     private synchronized void onStoredWithoutVotingQuorum(MemberState written, Tick sent) {
         if ((written == MemberState.TAKES || written == MemberState.FULL) && isMembershipValid(environment.now())) {
@@ -471,7 +479,8 @@ final class ShardMembership {
                 ? (shardDemand.acceptsShards() ? MemberState.TAKES : MemberState.FULL)
                 : (executor.holdsAnyShard() ? MemberState.LEAVES : MemberState.GONE);
         boolean joins = mayJoinRoster && !ownEntry.isMember();
-        // Cover the held leases too, because they keep their duration when the lock's setting is shortened.
+        // The entry must also outlast the leases that are already held, because they keep their duration when the
+        // lock's leaseDuration is shortened.
         long maxLeaseMillis = memberState == MemberState.GONE
                 ? 0
                 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());

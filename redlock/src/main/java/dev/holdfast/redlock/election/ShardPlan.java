@@ -111,9 +111,9 @@ final class ShardPlan {
     }
 
     /**
-     * Rebalances like {@link #rebalance}, but chooses the pods that get one extra shard by a round robin over the pod
-     * names, which continues across locks. Otherwise every lock would give its remainder to the same pods. Falls back
-     * to {@link #rebalance} if any pod accepts no more shards.
+     * Rebalances like {@link #rebalance}, but deals the shard quotas out round robin, in the order of the pod names.
+     * The round robin continues where the previous lock's ended. Otherwise, when shards do not divide evenly, the same
+     * pods would get the extra shard of every lock. Falls back to {@link #rebalance} if any pod accepts no more shards.
      *
      * @param offset the number of shards of other locks that the round robin has already assigned
      */
@@ -184,8 +184,9 @@ final class ShardPlan {
     }
 
     /**
-     * Allocates shards to a subset of the members, by first computing a quota for each. Initially, a member's quota is
-     * the number of shards that it owns, plus its part of the shards that have no owner within the subset.
+     * Allocates shards to a subset of the members. It first computes each member's quota, which is the number of shards
+     * that it should get. A quota starts at the number of shards that the member owns. Shards without an owner in the
+     * subset then raise the smallest quotas.
      */
     private final class Allocation {
         private final int[] quotas = new int[members.size()];

@@ -106,8 +106,9 @@ final class ShardPlanExecutor {
      * while this pod is a member.
      *
      * @param shouldRebalance whether to rebalance, by moving shards from more loaded pods to less loaded ones
-     * @param lingerNanos how long a former standby keeps contending, in nanoseconds. It is the time that a dead owner takes
-     *     to show in the roster. A new standby would have to watch that owner for a whole lease again
+     * @param lingerNanos how long a former standby keeps contending, in nanoseconds. It should cover the time until the
+     *     roster shows that an owner has crashed. The former standby can take over sooner than a new one, which must
+     *     first watch the owner for a whole lease
      */
     void applyPlan(RosterEntry own, List<RosterEntry> others, boolean shouldRebalance, Tick now, long lingerNanos) {
         List<RosterEntry> members = new ArrayList<>(others);
@@ -116,8 +117,8 @@ final class ShardPlanExecutor {
         ShardPlan plan = new ShardPlan(toPlanMembers(members), owners);
         List<String> rebalanced = rebalancedOwners(plan, members);
         List<String> planned = shouldRebalance ? rebalanced : plan.assignUnowned();
-        // Choose standbys for the rebalanced state, so that they are already waiting if a pod stops right after the
-        // last move.
+        // Choose the standbys for the owners after rebalancing, not for the current owners. They are then already
+        // waiting if a pod stops right after rebalancing.
         ShardPlan next = shouldRebalance ? new ShardPlan(toPlanMembers(members), planned) : plan;
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
@@ -134,8 +135,8 @@ final class ShardPlanExecutor {
             }
             Tick plannedAt = lastPlannedAt[shard];
             boolean isRecentlyPlanned = plannedAt != null && now.leastSince(plannedAt) < lingerNanos;
-            // Keep contending for a shard that may be on its way here. Its owner may start rebalancing before this pod
-            // does, and hand the shard over before the roster shows that this pod has stopped waiting.
+            // Keep contending for a shard that this pod may be about to receive. Its owner may start rebalancing
+            // earlier than this pod, and act on a roster that still shows this pod as waiting.
             boolean mayArrive = !plan.isOwned(shard) || rebalanced.get(shard).equals(own.pod());
             if (holds(shard)) {
                 handOverIfSuccessorWaits(shard, planned.get(shard), others);
@@ -160,7 +161,7 @@ final class ShardPlanExecutor {
 
     /**
      * Hands a shard over to its planned owner, but only if that pod is already waiting for it. Otherwise a standby
-     * would take the shard, and would have to pass it on.
+     * would acquire the shard, and it would have to move a second time.
      */
     private void handOverIfSuccessorWaits(int shard, String planned, List<RosterEntry> others) {
         if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
@@ -184,8 +185,8 @@ final class ShardPlanExecutor {
     void handOverAll(List<RosterEntry> others, Reason reason) {
         List<String> owners = owners(others);
         for (int shard = 0; shard < isShardWanted.length; shard++) {
-            // Count a shard that this pod has just released for its successor, because the roster does not show the new
-            // owner yet.
+            // If this pod has just released a shard, treat its successor as the owner, because the roster does not show
+            // the new owner yet.
             if (owners.get(shard).equals(NO_POD) && !holds(shard)) {
                 owners.set(shard, successors[shard]);
             }

@@ -23,8 +23,8 @@ import java.util.stream.IntStream;
  * {@link Election} and fencing tokens, so it never has two owners. Thread-safe; only {@link #close} blocks.
  *
  * <ol>
- *   <li>Each process writes the shards that it owns into a roster on the Redis nodes, and computes the same plan from
- *       that roster.
+ *   <li>Each process writes the shards that it owns into a roster (a member list) on the Redis nodes, and computes the
+ *       same plan from that roster.
  *   <li>Owners keep their shards, and an unowned shard goes to the process with the fewest.
  *   <li>When the membership has been unchanged for five seconds, the most loaded processes hand some shards over.
  *   <li>Each shard has a standby that waits for it, so a crash costs at most one lease, and a graceful stop a few round
@@ -173,8 +173,8 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Whether the last poll of the roster showed another member. This process polls the roster while it takes part, and
-     * during the backoff after a resignation.
+     * Whether another process is sharing the shards, according to the last read of the roster (the member list). This
+     * process reads the roster only while it wants shards, and during the backoff after a resignation.
      *
      * @param mustAcceptShards whether only members that accept more shards count
      */
@@ -198,7 +198,7 @@ public final class Shards implements AutoCloseable {
         membership.reportFailing(isFailing);
     }
 
-    /** How long this process keeps taking part after its application's last poll. */
+    /** How long after its application's last poll this process gives up its shards. */
     public Duration pollTimeout() {
         return ShardDemand.pollTimeout(settings.leaseDuration());
     }
@@ -210,8 +210,9 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Sets whether a {@link #resize} is about to follow. If so, a suspension waits for running work, as other
-     * hand-overs do, because the lock resumes as soon as all shards are released.
+     * Sets whether a suspension is only the preparation for a {@link #resize}. If so, its hand-overs wait for running
+     * workers, which those of a normal suspension do not. The wait is needed because the lock resumes as soon as all
+     * shards are released.
      */
     public void expectResize(boolean isExpected) {
         membership.expectResize(isExpected);
@@ -287,8 +288,8 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Records a poll by the application. This process then takes part for ten seconds, or for one lease if that is
-     * longer.
+     * Records a poll by the application. This process then takes part in sharing the shards for ten seconds, or for one
+     * lease if that is longer.
      *
      * @param more whether the application accepts more shards. If false, it keeps its shards but gets no more until a
      *     later poll says otherwise

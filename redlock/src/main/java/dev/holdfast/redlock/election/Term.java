@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 final class Term {
 
     /**
-     * The maximum validity that one response grants by default. It limits the duration of a hand-over that waits for no
-     * worker, even with long leases.
+     * The default limit of the validity that one response grants to the application. A hand-over waits for the granted
+     * validity to expire, so this limit keeps hand-overs short even with long leases.
      */
     static final Duration MAX_GRANTED_VALIDITY = Duration.ofSeconds(10);
 
@@ -125,7 +125,7 @@ final class Term {
     }
 
     /**
-     * Reserves the term for its worker for one lease duration, or cancels the reservation.
+     * Makes a hand-over wait for the worker until one lease duration after {@code since}, or cancels that reservation.
      *
      * @param since the time of the worker's last poll; empty if the worker has stopped
      */
@@ -202,8 +202,9 @@ final class Term {
     /**
      * The state of a term that is saved with its lease, and its text format.
      *
-     * <p>Older versions parse the fields after the successor as part of the successor's name, which then matches no
-     * waiter. Version 0.0.5 parses {@code workerReservedAt} as part of {@code handOverStartedAt}, which it then treats as unknown.
+     * <p>Older versions can still read the format. They take the newer fields after the successor for part of its name,
+     * so they only lose the successor. Version 0.0.5 takes {@code workerReservedAt} for part of
+     * {@code handOverStartedAt}, and then treats that time as unknown.
      *
      * @param worker the id of the assigned worker; empty if there is none or it is unknown
      * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown
