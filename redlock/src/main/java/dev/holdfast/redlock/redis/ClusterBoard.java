@@ -21,9 +21,9 @@ import redis.clients.jedis.Protocol.Command;
  * operator publishes its {@link ClusterReport}, and reads those of the others and the state of the locks. Calls block
  * for several round trips. Only one thread at a time may call it.
  *
- * <p>A report also claims its cluster's name. A clone of a cluster has the same name but a different identity. It finds
- * the original's report, however old that is, and writes none of its own until an administrator declares that it
- * replaces the original.
+ * <p>A report also reserves its cluster's name. A clone of a cluster has the same name but a different identity. When
+ * the clone finds the original's report, however old, it writes no report of its own, until an administrator declares
+ * that the clone replaces the original.
  *
  * @hidden
  */
@@ -31,7 +31,10 @@ public final class ClusterBoard {
 
     private static final int SERVER_ID_LENGTH = 12;
 
-    /** The maximum number of waiters that are read per lock. This many ids of the maximum length fit into one reply. */
+    /**
+     * The maximum number of waiters that are read per lock. Even with the longest waiter ids, the reply then stays
+     * within the size limit for replies.
+     */
     private static final String MAX_WAITERS_PER_LOCK = "1500";
 
     /**

@@ -9,9 +9,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The DNS domain of the Kubernetes cluster, used to turn the name of a Service into a fully qualified name. For a
- * relative name, glibc queries each search domain and the bare name, and reports only one of their errors. Another DNS
- * zone could then make an outage of the cluster's DNS look like "no such name", or the reverse.
+ * The DNS domain of the Kubernetes cluster, used to turn the name of a Service into a fully qualified name. That makes
+ * lookup errors reliable. For a relative name, glibc tries each search domain and the bare name, but reports only one
+ * of their errors. An error from another DNS zone could then make an outage of the cluster's DNS look like "no such
+ * name", or the reverse.
  *
  * @param name the domain, such as cluster.local; empty if the DNS search list is not that of a pod
  */

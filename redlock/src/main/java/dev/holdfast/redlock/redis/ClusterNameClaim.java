@@ -9,15 +9,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * One cluster's claim to its name, for the case that several clusters use the same name. It decides which stored
- * reports the cluster may overwrite. The name belongs to the identity whose report is on a quorum of Redis nodes.
- * Immutable.
+ * Decides whether this cluster owns its name, in case a clone uses the same name with a different identity. The name
+ * belongs to the identity whose {@link ClusterReport} is on a quorum of Redis nodes. It also decides which stored
+ * reports this cluster may overwrite. Immutable.
  *
- * @param lastKnownOwner the identity that last had a quorum. It is remembered so that a clone also stays out while nodes are
- *     empty or unresponsive
+ * @param lastKnownOwner the identity that last had a quorum. It is remembered so that a clone does not take the name
+ *     while Redis nodes are empty or unresponsive
  * @param rivalIdentity another identity that owns the name, or may own it
- * @param overwritableIdentities the identities that have lost their claim, and {@link #NO_IDENTITY} if this cluster may claim a node
- *     without a report
+ * @param overwritableIdentities the identities whose reports this cluster may overwrite. Includes {@link #NO_IDENTITY}
+ *     if it may write to a Redis node that has no report
  * @param identity the identity of this cluster
  * @param ownsName whether this cluster owns the name
  */
@@ -31,7 +31,7 @@ record ClusterNameClaim(
     /** The identity that stands for a Redis node without a report. */
     static final String NO_IDENTITY = "";
 
-    /** Returns the initial claim, before any report has been read. */
+    /** Returns the initial state, in which no report has been read and the name's owner is unknown. */
     static ClusterNameClaim initial(String identity) {
         return new ClusterNameClaim(identity, false, NO_IDENTITY, Optional.empty(), Set.of());
     }
@@ -41,7 +41,7 @@ record ClusterNameClaim(
     }
 
     /**
-     * Returns the claim that results from a new read of the Redis nodes.
+     * Decides again who owns the cluster's name, from a new read of the Redis nodes, and returns the updated state.
      *
      * @param stored the identity in the report on each node that has responded
      * @param replaces the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
@@ -52,7 +52,8 @@ record ClusterNameClaim(
         List<String> claimants = stored.stream()
                 .filter(claimant -> isValidClaimant(claimant, replaces))
                 .toList();
-        // All claimants must compute the same ranking: by number of nodes, descending, and then alphabetically.
+        // Rank the identities by the number of Redis nodes that have their report, and then alphabetically. All
+        // competing clusters must compute the same ranking.
         List<String> ranking = claimants.stream()
                 .distinct()
                 .sorted(Comparator.<String>comparingInt(claimant -> -Collections.frequency(claimants, claimant))

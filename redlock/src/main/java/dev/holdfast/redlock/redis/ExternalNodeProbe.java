@@ -17,9 +17,9 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * Probes an external Redis node and changes its membership records, over a dedicated connection that carries no lock
- * requests. A probe can therefore replace the connection without delaying a renewal. Calls block for a few seconds at
- * most. Thread-safe.
+ * Probes an external Redis node (one that the user runs), and changes its stored list of the servers that belong to the
+ * node set. It uses a dedicated connection that carries no lock requests. A probe can therefore replace the connection
+ * without delaying a renewal. Calls block for a few seconds at most. Thread-safe.
  */
 final class ExternalNodeProbe implements AutoCloseable {
 
@@ -42,7 +42,7 @@ final class ExternalNodeProbe implements AutoCloseable {
     private volatile boolean closed;
     private volatile Optional<FailureCause> failureCause = Optional.empty();
 
-    /** The generation of the server at the last probe; empty if it did not vote. */
+    /** The id of the server's data (its generation) at the last probe; empty if the server was not allowed to vote. */
     private Optional<String> votingGeneration = Optional.empty();
 
     private volatile @Nullable PreviousServer previousServer;
@@ -97,7 +97,8 @@ final class ExternalNodeProbe implements AutoCloseable {
     }
 
     /**
-     * Applies a membership change on the server of the last probe. Returns whether the change certainly took effect.
+     * Changes which servers belong to the node set, as recorded on the server that the last probe reached. Returns
+     * whether the change certainly took effect.
      */
     synchronized boolean changeMembership(Change change) {
         try {
@@ -111,7 +112,8 @@ final class ExternalNodeProbe implements AutoCloseable {
 
     /**
      * Reconnects, and returns whether the new connection reaches the same server process. This detects a round-robin
-     * load balancer, behind which two processes that probe in lockstep would each always reach their own server.
+     * load balancer. Behind one, two processes that connect alternately would each always reach the same server, but
+     * not the same one as the other process.
      */
     private boolean reachesTheSameServerAgain() {
         String run = handshake.runId();
@@ -135,9 +137,9 @@ final class ExternalNodeProbe implements AutoCloseable {
     }
 
     /**
-     * Revokes the vote of the server to which the address no longer leads, as soon as no process uses that server.
-     * Otherwise it would vote again immediately if the address moved back, and a majority of such servers would form a
-     * second node set.
+     * Revokes the right to vote of the server that this node's address led to earlier, once no process uses that
+     * server. Otherwise it would vote again at once if the address moved back to it. A majority of such old servers
+     * could then grant locks as a second, independent node set.
      */
     private void expelPreviousServer() {
         PreviousServer previous = previousServer;

@@ -173,8 +173,9 @@ final class Failures {
     }
 
     /**
-     * Classifies an error reply, and echoes only a known prefix of it. Users choose the addresses of external nodes and
-     * read the result in a status, so echoing more would leak the responses of other services in the network.
+     * Classifies an error reply, and quotes only a known prefix of it, such as {@code NOAUTH}. A user can enter any
+     * address as an external Redis node, and read the failure in a status. Quoting more would let that user read the
+     * responses of other services in the network.
      */
     private static Failure fromErrorReply(String line) {
         return KNOWN_ERROR_PREFIXES.stream()

@@ -152,9 +152,10 @@ public final class Functions {
     }
 
     /**
-     * How much memory a call may use on a Redis node: the memory below {@code maxmemory}, a reserve above it, or almost
-     * none on a full node. After each out-of-memory error, the call is retried in the next mode. The names of the last
-     * two are part of function names.
+     * How a call deals with the memory limit of a Redis node. {@code NORMAL} stays below {@code maxmemory}.
+     * {@code RESERVE} may exceed it by a tenth. {@code FULL} works on a full node, but only reads or updates existing
+     * entries. After each out-of-memory error, the call is retried in the next mode. Do not rename the last two,
+     * because they are part of the Redis function names.
      */
     enum MemoryMode {
         NORMAL,

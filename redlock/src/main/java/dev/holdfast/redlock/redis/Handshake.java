@@ -97,8 +97,9 @@ final class Handshake {
     }
 
     /**
-     * Returns the marker if it belongs to this node index and this server process, and has the set's maximum lease
-     * duration. Otherwise it records why the node may not vote, and returns empty.
+     * Returns the admission marker (the node's permission to vote) if it belongs to this node index and this server
+     * process, and has the set's maximum lease duration. Otherwise it records why the node may not vote, and returns
+     * empty.
      */
     Optional<AdmissionMarker> validateMarker(AdmissionMarker marker) {
         long longest = set.maxLease().toMillis();
@@ -169,13 +170,14 @@ final class Handshake {
     }
 
     /**
-     * The admission marker: the value that a Redis node stores while it may vote on a node set.
+     * The admission marker: a value in Redis that allows one server process to vote on the locks of a node set. After a
+     * restart or a data loss, it no longer matches or is missing, so the node cannot vote until it gets a new one.
      *
      * @param text the marker as it is stored. Lock requests carry it, and fail unless the node has exactly this marker
      * @param nodeId the node set's uid and the node index
-     * @param runId the {@code run_id} of the server process that was admitted
+     * @param runId the {@code run_id} of the server process that may vote
      * @param tokenFloor the lower limit of the fencing tokens that the node grants
-     * @param generation identifies the node's data, and changes when the node is admitted after losing it
+     * @param generation identifies the node's data, and changes when the node may vote again after a data loss
      */
     record AdmissionMarker(
             String text, String nodeId, String runId, String generation, String tokenFloor, long maxLeaseMillis) {
@@ -183,8 +185,9 @@ final class Handshake {
         private static final int FIELD_COUNT = 6;
 
         /**
-         * Returns the stand-in marker for a quarantined node. It is the nonce that identifies the node's data loss,
-         * which guards requests in place of a real marker. The node deletes the nonce when it is admitted again.
+         * Returns a substitute for the marker of a quarantined node, which has none. Requests then carry the random id
+         * (nonce) of the node's data loss instead. The node deletes that id when its quarantine ends, so later requests
+         * with it are refused.
          */
         static AdmissionMarker forQuarantine(String nonce) {
             return new AdmissionMarker(nonce, "", "", "", Scripts.formatToken(0), 0);

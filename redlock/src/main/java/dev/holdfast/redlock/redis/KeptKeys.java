@@ -12,8 +12,9 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
 
 /**
- * Copies the entries of keys that were released with {@code keepFor} to Redis nodes that have restarted. No process
- * renews such an entry, so a rolling restart of the nodes would otherwise lose it.
+ * Restores kept keys on Redis nodes that have restarted. A kept key is a lock key that was released with
+ * {@code keepFor}, so that nobody can acquire it for a while. No process renews its entry, so a rolling restart of the
+ * nodes would otherwise lose it.
  *
  * @hidden
  */
@@ -23,9 +24,10 @@ public final class KeptKeys {
     private KeptKeys() {}
 
     /**
-     * Copies the kept keys from all other Redis nodes to each node that has restarted, and to every node if the node
-     * states have changed. Each node records its last copy, so most calls cost one round trip. Blocks for at most 20
-     * seconds. After a failure, the next call tries again.
+     * Copies the keys that were released with {@code keepFor} to each Redis node that has restarted, from all other
+     * nodes. If the node states have changed, it copies to every node. Each node remembers its last copy, so most calls
+     * find nothing to do and cost one round trip. Blocks for at most 20 seconds. After a failure, the next call tries
+     * again.
      *
      * @param states the state of each node, by node index. A node that has just become reachable or begun to vote has
      *     missed the releases until then

@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
 /**
  * Pauses a lock by writing a pause marker, called a <i>bar</i>, into each of its slots. The Redis nodes then refuse the
  * lock to clients of every version, until the marker is lifted. Calls block for several round trips. Only one thread at
- * a time may call it. A new instance may take over at any time, which only restarts the waits.
+ * a time may call it. A new instance may take over at any time, which only restarts the timing of the steps below.
  *
  * <ol>
  *   <li>A node writes the marker into each free slot. No client may take a marker over, so it needs no renewal.
@@ -43,21 +43,21 @@ import java.util.stream.IntStream;
 public final class LockBar {
 
     /**
-     * How often held slots are polled for a release. It is well below the time for which other waiters hold back after
-     * a release.
+     * How often held slots are polled for a release. A released slot is reserved for the successor only briefly, so the
+     * pause marker must be written well before other waiters may take the slot.
      */
     private static final long RELEASE_POLL_INTERVAL_NANOS =
             Duration.ofMillis(25).toNanos();
 
     /**
-     * The fraction of its lease after which a holder that has not renewed is displaced. A live holder renews after a
-     * third of its lease, and the record must be displaced before waiters take it over after a whole lease.
+     * The fraction of its lease after which a holder that has not renewed is replaced by the pause marker. It is above
+     * a third, when a live holder renews. It is below one, when a waiter would take the lock over.
      */
     private static final double OVERDUE_LEASE_FRACTION = 0.75;
 
     /**
-     * The number of slots that are paused for a sharded lock. Other locks get fewer pause markers, because older
-     * versions lift only those.
+     * The number of slots that get a pause marker in a sharded lock. Other locks get markers only in their
+     * {@link Lock#MOST_HOLDERS} slots, because older versions would not remove any further markers.
      */
     private static final int MAX_SHARDS = Long.SIZE;
 
@@ -99,7 +99,7 @@ public final class LockBar {
      * @param isBarred whether the lock is fully paused: no process holds a slot or can acquire one
      * @param greatestToken once the lock is paused, an upper limit of the fencing tokens of all holders on these nodes
      * @param leases the leases that may still be valid
-     * @param faults a message for users about each node that does not count
+     * @param faults a message for users about each Redis node that is unreachable or may not vote yet
      * @hidden
      */
     public record Survey(boolean isBarred, long greatestToken, List<Remaining> leases, List<String> faults) {}
@@ -108,7 +108,8 @@ public final class LockBar {
      * A lease that may still be valid, and that the pause is waiting for.
      *
      * @param token the lease's fencing token, or in rare cases a greater number
-     * @param isDisplaced whether all responding nodes have displaced the lease, so that none renews it any more
+     * @param isDisplaced whether all responding nodes have replaced the lease with a pause marker, so that none renews
+     *     it any more
      * @hidden
      */
     public record Remaining(int slot, String holder, long token, boolean isDisplaced) {}
@@ -122,8 +123,8 @@ public final class LockBar {
      * Advances the pause by one step on each Redis node. Repeat the call until the lock is paused, and then at
      * intervals shorter than a quarantine, so that a node that has lost its data gets the marker again before it votes.
      *
-     * @param mayDisplace tests by its name whether a holder may be displaced. A holder that has stopped renewing is
-     *     displaced anyway
+     * @param mayDisplace tests, by the holder's name, whether the pause marker may replace a lease that is still held.
+     *     The lease of a holder that has stopped renewing is replaced anyway
      * @param watchFor how long to wait for releases while slots are held
      */
     public Survey advance(NodeSet set, Predicate<String> mayDisplace, Duration watchFor) {
@@ -182,7 +183,8 @@ public final class LockBar {
                                 spared.contains(slot)
                                         ? PauseScript.STEP_PAUSE_UNLESS_MISSING
                                         : PauseScript.STEP_PAUSE));
-        // Like a contender, measure how long a record is unchanged from the arrival of the response.
+        // Time an unchanged lease from the arrival of the response, as waiters do, so that its age is never
+        // overestimated.
         Tick received = environment.now();
         Map<Integer, SlotObservation> updated = new HashMap<>();
         nodePauseState.unpausedSlots().forEach((slot, open) -> {
@@ -209,8 +211,8 @@ public final class LockBar {
     }
 
     private Survey summarizeOutcomes(NodeSet set, List<Outcome<NodeObservation>> outcomes) {
-        // An external server votes only if the other nodes record it as a member. That check opens many connections, so
-        // it runs only until the lock is first confirmed as paused.
+        // An external server may vote only if the other nodes list it as a member of the set. Checking that opens many
+        // connections, so skip the check once the lock has been confirmed as paused.
         List<NodeStatus> external = set.external()
                         && !wasPaused
                         && observationsByNode.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)

@@ -68,8 +68,8 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                 .filter(entries -> entries.size() >= quorum)
                 .findAny()
                 .map(entries -> new ShownLease(
-                        // Use the greatest token that a quorum has reached, because every later acquisition overlaps
-                        // that quorum.
+                        // Nodes may store different tokens. Use the greatest one that a quorum has reached, because any
+                        // later acquisition needs a node of that quorum and so gets a greater token.
                         new Holder(
                                 entries.getFirst().group("holder"),
                                 fieldValuesDescending(entries, "number").get(quorum - 1)),

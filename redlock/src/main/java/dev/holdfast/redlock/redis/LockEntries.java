@@ -20,8 +20,9 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
- * A snapshot of the entries of many locks, read from the voting Redis nodes at about the same time. It is only for the
- * operator, which compares it with what pods report. No lease depends on it. Immutable.
+ * A snapshot of the Redis values (entries) that store the holder and the fencing token of many locks. They are read at
+ * about the same time, from the Redis nodes that are not in quarantine. It is only for the operator, which compares it
+ * with what pods report. No lease depends on it. Immutable.
  *
  * @hidden
  */
@@ -41,7 +42,10 @@ public final class LockEntries {
 
     private final int quorum;
 
-    /** For each Redis node, and for the uid of each node set on which it votes, the entries by Redis key. */
+    /**
+     * The lock entries, by node index, then by node set uid, then by Redis key. A node has no map for a set on which it
+     * may not vote.
+     */
     private final List<Map<String, Map<String, String>>> entriesByNode;
 
     private LockEntries(int quorum, List<Map<String, Map<String, String>>> nodes) {
@@ -93,8 +97,8 @@ public final class LockEntries {
             if (set.external() || slots.keySet().equals(Set.of(set.uid()))) {
                 throw e;
             }
-            // Retry with truncated reads. One tenant can write values that are too large for a reply, and that must not
-            // hide the locks of the other tenants.
+            // Retry with truncated reads. The user of one node set can write values that are too large for a reply, and
+            // that must not hide the locks of the other sets on this Redis node.
             connection.abort();
             return NodeCalls.callNode(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
         }
@@ -184,8 +188,8 @@ public final class LockEntries {
 
     /**
      * Whether a quorum of Redis nodes proves that a lease was released, or was followed by a greater fencing token. It
-     * is never true for a valid lease: each voting quorum has a node with that lease's entry, and such an entry does
-     * not count as proof. Neither does a missing entry, nor a lease that is only waiting to expire.
+     * is never true for a valid lease, because every quorum includes a node that still stores that lease. A missing
+     * entry is no proof, and neither is a lease that is only waiting to expire.
      *
      * @param holder the name of the holding process, without its cluster
      * @param token the fencing token of a lease that was acquired before this snapshot was requested
@@ -201,8 +205,8 @@ public final class LockEntries {
                 >= quorum) {
             return true;
         }
-        // The same process may have acquired the lock again. A single node may have given the original lease a number
-        // above its token, but a quorum has given it exactly the token, so require a quorum.
+        // The lease has also ended if the same process has acquired the lock again. That is proven only if a quorum
+        // stores a greater token, because a single node may have stored a greater number for the original lease.
         return entries.stream()
                 .filter(entry -> tokenOf(entry) > token && entry.group("holder").equals(entry.group("owner")))
                 .collect(Collectors.groupingBy(entry -> entry.group("holder"), Collectors.counting()))
@@ -211,18 +215,22 @@ public final class LockEntries {
                 .anyMatch(count -> count >= quorum);
     }
 
-    /** Whether this entry proves that its Redis node has reached the token, and does not have that lease any more. */
+    /**
+     * Whether one Redis node's entry shows that the lease has ended there: the entry's token is at least the given one,
+     * and the entry no longer belongs to that lease.
+     */
     private static boolean provesLeaseEnded(Matcher entry, String name, long token) {
         String holder = entry.group("holder");
         if (holder.equals("!")) {
-            // A pause marker keeps a displaced lease in its owner field for as long as that lease may be valid.
+            // The holder "!" refuses the lock to everyone, as a pause marker does. If the marker has replaced a lease,
+            // the owner field names that lease for as long as it may be valid.
             return entry.group("owner").equals("-") && tokenOf(entry) >= token;
         }
         if (holder.equals("-") || holder.startsWith("~")) {
             return tokenOf(entry) >= token;
         }
-        // A greater number alone proves nothing, because a failed attempt or a restart of the node can raise the number
-        // of a lease that is still valid.
+        // Require a different holder too. A greater token alone proves nothing, because a failed attempt or a restart
+        // of the node can raise the stored token of a lease that is still valid.
         return tokenOf(entry) > token && !holder.endsWith('@' + name) && !holder.contains('@' + name + '.');
     }
 

@@ -44,8 +44,9 @@ record NodeClients(
     }
 
     /**
-     * Closes surplus connections of the user that has the most, until a fifth of the limit is free. From each IP
-     * address, it closes the newest connections beyond what sidecars need. Returns that user.
+     * Closes connections of the Redis user that has the most, until a fifth of the connection limit is free, and
+     * returns that user. The oldest {@link #ALLOWED_CONNECTIONS_PER_ADDRESS} connections from each IP address stay
+     * open.
      */
     Optional<String> closeSurplusConnections() {
         Optional<List<Client>> busiest =

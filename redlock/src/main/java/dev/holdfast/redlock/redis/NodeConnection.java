@@ -94,9 +94,10 @@ final class NodeConnection extends Connection {
     }
 
     /**
-     * Connects and authenticates. If the node has a fallback host, that is tried after any failure except a rejected
-     * login or certificate, because a service mesh's proxy accepts connections even to a stale address. The two hosts
-     * share the connect timeout, so that a node that is down costs no extra time.
+     * Connects and authenticates. If that fails and the node has a fallback host, tries the fallback, unless the login
+     * or the certificate was rejected. A failure after the TCP connect counts too, because a service mesh's proxy
+     * accepts connections even to a stale address. The two hosts share the connect timeout, so that a node that is down
+     * costs no extra time.
      */
     static NodeConnection open(NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver) {
         if (node.fallbackHost().isEmpty()) {
@@ -228,8 +229,8 @@ final class NodeConnection extends Connection {
     }
 
     /**
-     * Reads a reply through the size-limiting stream. It overrides this method because the narrower
-     * {@code protocolRead} has different parameters in each version of Jedis.
+     * Reads a reply through the size-limiting stream. The more specific {@code protocolRead} cannot be overridden
+     * instead, because it has different parameters in each version of Jedis.
      */
     @Override
     @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the replacement of Protocol.read.

@@ -30,7 +30,10 @@ final class NodeKeys {
         return prefix + "max";
     }
 
-    /** The key of the nonce that identifies a data loss while the node is in quarantine. */
+    /**
+     * The key of the random id (nonce) that identifies a Redis node's data loss. It exists while the node is in
+     * quarantine.
+     */
     String quarantineNonceKey() {
         return prefix + "watch";
     }
@@ -40,14 +43,17 @@ final class NodeKeys {
     }
 
     /**
-     * The key of the entry of a lock's slot. The Pub/Sub channel for its changes has the same name, and scripts derive
-     * the {@code vanished:} key from it.
+     * The key of the entry that stores the holder and the fencing token of a lock's slot. The Pub/Sub channel for its
+     * changes has the same name. Scripts also derive the name of the slot's {@code vanished:} key from it.
      */
     String entryKey(String slot) {
         return prefix + "lock:" + slot;
     }
 
-    /** The key of the wait queue of a lock's slot. Rosters use the same kind of key. */
+    /**
+     * The key of the wait queue of a lock's slot. The member list (roster) of a sharded lock is stored under such a key
+     * too.
+     */
     String waitQueueKey(String slot) {
         return prefix + "wait:" + slot;
     }
@@ -68,14 +74,17 @@ final class NodeKeys {
     }
 
     /**
-     * The key that marks the set as over its memory quota, which denies it the memory reserve of a full node. See
-     * {@link NodeLoad}.
+     * The key that marks the set as over its memory quota. While it exists, the set may not use the extra memory above
+     * {@code maxmemory} on a full Redis node. See {@link NodeLoad}.
      */
     String overQuotaKey() {
         return prefix + "over-quota";
     }
 
-    /** The key that records the last copy of kept keys to the node. See {@link KeptKeys}. */
+    /**
+     * The key in which {@link KeptKeys} records that it has copied the {@code keepFor} entries to this Redis node, so
+     * that it does not repeat the copy.
+     */
     String lastCopyKey() {
         return prefix + "copied";
     }

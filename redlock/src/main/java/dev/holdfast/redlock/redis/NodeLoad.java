@@ -15,8 +15,8 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Monitors the memory and the connections of {@link SharedNodes}. It finds the tenants that use too much, and limits
- * them to keep room for the others. It keeps its connections open, because a Redis node that has reached
+ * Monitors the memory and the connections of {@link SharedNodes}. It finds the node sets and users that use too much,
+ * and limits them to keep room for the others. It keeps its connections open, because a Redis node that has reached
  * {@code maxclients} refuses the operator too. Only one thread at a time may call {@link #check}.
  *
  * @hidden
@@ -30,8 +30,9 @@ public final class NodeLoad implements AutoCloseable {
     private static final Duration OVER_QUOTA_MARK_TTL = Duration.ofMinutes(1);
 
     /**
-     * The fraction of {@code maxmemory} from which the usage of each set is measured. A set is marked long before the
-     * node is full, because it could otherwise use the reserve until the next check.
+     * The memory use, as a fraction of {@code maxmemory}, from which each node set is checked against its quota. It is
+     * low so that a set is marked as over its quota long before the Redis node is full. An unmarked set could use up
+     * the extra memory above {@code maxmemory}, which is meant for the other sets, before the next check.
      */
     private static final double QUOTA_CHECK_MEMORY_FRACTION = 0.5;
 
@@ -39,8 +40,9 @@ public final class NodeLoad implements AutoCloseable {
     private static final double FULL_MEMORY_FRACTION = 0.98;
 
     /**
-     * The fraction of {@code maxmemory} at which the memory reserve counts as used up. It is slightly below the limit
-     * in {@code functions.lua}.
+     * The memory use, as a fraction of {@code maxmemory}, at which no node set can acquire locks any more. Sets within
+     * their quota may exceed {@code maxmemory} by a tenth (see {@code functions.lua}), and this is slightly below that
+     * limit.
      */
     private static final double RESERVE_EXHAUSTED_MEMORY_FRACTION = 1.09;
 
@@ -52,7 +54,8 @@ public final class NodeLoad implements AutoCloseable {
      * The memory and connection pressure on one Redis node.
      *
      * @param isFull whether the node is out of memory, so that sets over their quota cannot acquire locks
-     * @param isExhausted whether the memory reserve is used up too, so that no set can acquire locks
+     * @param isExhausted whether the extra tenth of memory above {@code maxmemory} is used up too, so that no set can
+     *     acquire locks
      * @param overQuota the uids of the sets that use more than a fifth of the memory
      * @param lacksConnections whether at least 90% of the allowed connections are in use
      * @param busiestUser the user with the most connections; empty unless connections are scarce

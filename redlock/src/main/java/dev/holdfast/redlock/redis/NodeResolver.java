@@ -14,9 +14,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Resolves the host names of Redis nodes, and falls back to a known IP address while DNS does not respond. A client
- * sends its password before it can identify its peer, and a freed IP address can be given to anybody. So after a "no
- * such name" response, the known address is not used until the name exists again.
+ * Resolves the host names of Redis nodes, and falls back to a known IP address while DNS does not respond. After a "no
+ * such name" response, the known address is not used until the name exists again. Its Service may have been deleted and
+ * the IP address reused, and a client would then send its password to a stranger.
  *
  * <p>Thread-safe. Use one instance for all connections of a process, because it remembers earlier DNS responses. It is
  * passed alongside a {@link NodeSet}, because adding a component to a released record would break the record patterns
@@ -72,17 +72,17 @@ public final class NodeResolver {
     /**
      * The last failed lookup of a name.
      *
-     * @param revokedAddress the known address that must not be used, because DNS's last response was "no such name" while that
-     *     was the known address
+     * @param revokedAddress the known IP address at the time of the last "no such name" response. It must not be used
+     *     as a fallback, because it may have been reused
      */
     private record LookupFailure(boolean hadNoResponse, Optional<InetAddress> revokedAddress) {}
 
     /**
      * Creates a resolver. It performs no lookup yet.
      *
-     * @param knownAddress maps a node's {@linkplain NodeSet.Endpoint#host host} to an IP address that belongs to the
-     *     node for as long as its fallback host exists, or its host if it has no fallback. Any thread may call it for a
-     *     new connection, and it may block briefly
+     * @param knownAddress maps a node's {@linkplain NodeSet.Endpoint#host host} to the IP address to use while DNS does
+     *     not respond. The address must belong to the node for as long as the node's fallback host exists in DNS (or
+     *     its host, if it has no fallback). Any thread may call it for a new connection, and it may block briefly
      */
     public NodeResolver(Function<String, Optional<InetAddress>> knownAddress) {
         this(knownAddress, InetAddress::getAllByName, DNS_TIMEOUT);
@@ -93,9 +93,9 @@ public final class NodeResolver {
     }
 
     /**
-     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. With the constructor, a node
-     * that has neither a known address nor a fallback host counts as external, and its name is also looked up outside
-     * the cluster's DNS zone.
+     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. Their names are looked up
+     * only in the cluster's DNS zone. A resolver from the constructor does that only for nodes that have a known
+     * address or a fallback host.
      *
      * @hidden
      */
@@ -168,7 +168,8 @@ public final class NodeResolver {
     private void runLookup(Lookup lookup, NodeSet.Endpoint node, String name) {
         List<InetAddress> response = null;
         try {
-            // Qualify only the names of Services. The name of an external node is used as its user wrote it.
+            // Append the cluster's DNS domain only to the names of Kubernetes Services. The name of an external Redis
+            // node is used as its user wrote it.
             boolean isService = areAllNodesServices
                     || node.fallbackHost().isPresent()
                     || knownAddress.apply(node.host()).isPresent();

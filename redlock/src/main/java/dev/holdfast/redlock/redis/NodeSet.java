@@ -27,9 +27,9 @@ import java.util.stream.Stream;
  * @param functions whether to call the functions that {@link NodeSetAdmin#loadFunctions} has loaded (Redis 7, Valkey),
  *     instead of calling scripts with {@code EVALSHA}
  * @param external whether an address may lead to several servers, or to a new one while the old one still runs. If so,
- *     the servers record each other as members, and a process counts only the servers that new connections reach too.
- *     Such a set starts, and recovers after most nodes have lost their data, only while all nodes respond, and after
- *     twice {@code maxLease}. See {@link #managed} for when it may be false
+ *     each server stores which servers belong to the set, and a server's vote counts only while new connections reach
+ *     it too. Such a set needs all nodes to respond, and a wait of twice {@code maxLease}, before it first grants
+ *     locks. The same applies after most nodes have lost their data. See {@link #managed} for when it may be false
  * @param clusters the clusters that share the set, see {@link #sharedBy}; empty if only one cluster uses it
  */
 public record NodeSet(
@@ -99,7 +99,7 @@ public record NodeSet(
         this(name, uid, nodes, maxLease, durable, functions, security, !functions);
     }
 
-    /** Creates an external set that only one cluster uses. */
+    /** Creates a set of {@linkplain #external external} (user-run) Redis servers, which only one cluster uses. */
     public NodeSet(
             String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
         this(name, uid, nodes, maxLease, durable, false, security);

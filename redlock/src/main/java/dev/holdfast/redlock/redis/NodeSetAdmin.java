@@ -35,13 +35,12 @@ public final class NodeSetAdmin {
     private NodeSetAdmin() {}
 
     /**
-     * Creates a node set from servers that have never been Redis nodes of a set, and admits all of them immediately,
-     * without a quarantine. Only the set's creator may call this, only once, and before any other process knows the
-     * addresses. The set's uid must be new and random.
+     * Creates a node set from servers that have never been Redis nodes of a set, and lets all of them vote immediately,
+     * without the usual quarantine. Only the set's creator may call this, only once, and before any other process knows
+     * the addresses. The set's uid must be new and random.
      *
      * @throws UnusableNodeException if a server is unreachable, is not fit to be a node, or has been a node before.
-     *     Then discard the uid, or wait until the processes that use the set have admitted each node after its
-     *     quarantine
+     *     Then discard the uid, or wait until the processes that use the set have ended the quarantine of each node
      */
     public static void create(NodeSet set) throws UnusableNodeException {
         create(set, Optional.empty());
@@ -114,8 +113,8 @@ public final class NodeSetAdmin {
     }
 
     /**
-     * Reads the status of all Redis nodes, without admitting any or acquiring locks. Takes up to five seconds if a node
-     * is unresponsive.
+     * Reads the status of all Redis nodes, without ending any quarantine or acquiring locks. Takes up to five seconds
+     * if a node is unresponsive.
      */
     public static List<NodeStatus> inspect(NodeSet set) {
         return inspect(set, Optional.empty()).stream()

@@ -49,8 +49,8 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
             + " +publish +subscribe +unsubscribe +zadd +zrem +zrange +zremrangebyscore";
 
     /**
-     * The ACL line that disables the login of the user {@code default}, but keeps its permissions. Redis replays the
-     * append-only file as this user, and drops the commands that the user may not run.
+     * The ACL line that disables the login of the user {@code default}, but keeps its permissions. It needs them
+     * because Redis replays the append-only file as this user, and would drop any command that the user may not run.
      */
     private static final String DISABLE_DEFAULT_USER_LINE = "user default off resetpass ~* &* +@all";
 

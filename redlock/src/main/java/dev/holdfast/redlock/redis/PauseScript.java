@@ -17,8 +17,9 @@ final class PauseScript {
     static final String STEP_PAUSE = "bar";
 
     /**
-     * A script step like {@link #STEP_PAUSE}, except that it writes nothing if the slot has no entry. A Redis node that has
-     * lost the entry thus keeps accepting the holder's renewals.
+     * A script step like {@link #STEP_PAUSE}, except that it writes no pause marker if the Redis node has nothing
+     * stored for the slot. It is for slots that are still held, so that a node that has lost its data keeps accepting
+     * the holder's renewals.
      */
     static final String STEP_PAUSE_UNLESS_MISSING = "spare";
 
@@ -49,19 +50,19 @@ final class PauseScript {
      * The pause state of the lock on one Redis node.
      *
      * @param greatestToken an upper limit of the fencing tokens that the node has stored for the lock
-     * @param unpausedSlots the slots that are not fully paused, by index. All other slots have a pause marker, and this node
-     *     counts for no lease on them
+     * @param unpausedSlots the slots that are not fully paused, by index. All other slots have a pause marker, and no
+     *     lease on them can count this node toward its quorum
      * @param isVoting whether the Redis node may vote
      */
     record NodePauseState(boolean isVoting, long greatestToken, Map<Integer, UnpausedSlot> unpausedSlots) {}
 
     /**
-     * A slot that is not fully paused on a Redis node, because a lease may still count on that node.
+     * A slot that is not fully paused on a Redis node, because a holder may still count that node toward its quorum.
      *
-     * @param leaseRecord the lease's attempt id, sequence number and duration, separated by commas. Passed as a script step,
-     *     it declares that the displaced lease has expired
-     * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Passed as a script step,
-     *     it displaces the lease
+     * @param leaseRecord the lease's attempt id, sequence number and duration, separated by commas. Passing it to the
+     *     script as a step declares that this lease, which the pause marker has replaced, has expired
+     * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Passing it to the
+     *     script as a step replaces the lease with the pause marker
      * @param isDisplaced whether a pause marker has replaced the lease's record
      * @param token the greatest fencing token in the slot's entry
      */

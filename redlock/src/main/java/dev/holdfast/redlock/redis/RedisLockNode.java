@@ -32,15 +32,16 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * switch, and many callers share round trips. Renewals are sent first.
  *
  * <p>Replies are matched to calls by their order. If a request times out, only that request fails. If the node stays
- * unresponsive, a second connection is opened, and replaces the first one unless that responds in the meantime. So an
- * overloaded node is spared a new round of subscriptions, and its late replies show how slow it is. {@link Timeouts}
- * defines the limits.
+ * unresponsive, a second connection is opened, and replaces the first one unless that responds in the meantime. Keeping
+ * the first connection spares an overloaded node from subscribing to all channels again, and its late replies show how
+ * slow it is. {@link Timeouts} defines the limits.
  */
 final class RedisLockNode implements LockNode {
 
     /**
-     * A queued request is sent immediately while fewer calls than this are in flight. It is more than one, because the
-     * slowest node may still owe the reply to the previous request.
+     * A queued request is sent immediately while fewer calls than this are in flight. It is more than one, because a
+     * caller continues once a quorum has replied, so the slowest Redis node often still has the previous call in
+     * flight.
      */
     private static final int MAX_PIPELINE_DEPTH = 2;
 
@@ -81,7 +82,7 @@ final class RedisLockNode implements LockNode {
     private volatile Optional<FailureCause> failureCause = Optional.empty();
     private volatile Runnable connectionListener = () -> {};
 
-    // The following fields are confined to the serial executor in the field "tasks".
+    // Only tasks on the serial executor access the following fields, so they need no lock.
     private final ArrayDeque<PendingRequest> queuedRenewals = new ArrayDeque<>();
     /** The queued requests other than renewals. */
     private final ArrayDeque<PendingRequest> queuedRequests = new ArrayDeque<>();
@@ -138,8 +139,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Queues a request, whose reply comes with the identity of the voting server if the node is external. See
-     * {@link dev.holdfast.redlock.ExternalNode#vote}.
+     * Queues a request. If the Redis node is external, the callback also receives the identity of the server that
+     * replied. See {@link dev.holdfast.redlock.ExternalNode#vote}.
      */
     void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
         PendingRequest pendingRequest = new PendingRequest(request, reply, environment.now());
@@ -223,7 +224,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    // Everything below runs on the serial executor in the field "tasks".
+    // Everything below runs on the serial executor, one task at a time.
 
     private void onConnectFailure(Throwable e) {
         isConnecting = false;
@@ -403,7 +404,8 @@ final class RedisLockNode implements LockNode {
             callsInFlight.add(call);
             to.send(command);
         } catch (RuntimeException | Error e) {
-            // Take the call out of flight, because a partly sent call must not be matched to the next reply.
+            // Remove the call from the calls in flight, because a partly sent call must not be matched to the next
+            // reply. The disconnect then fails its requests.
             callsInFlight.remove(call);
             priorityCalls.add(call);
             disconnectOnError(e);
@@ -421,8 +423,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Takes as many queued requests as one call can carry. Returns null if all of them were refused because the node
-     * may not vote.
+     * Takes as many queued requests as fit into one Redis command. Returns null if all of them were refused without
+     * being sent, because the node may not vote, as in a quarantine.
      */
     private @Nullable NodeCall nextCall() {
         List<PendingRequest> requests =
@@ -443,8 +445,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Refuses the requests that a node without a vote cannot handle, and removes them from the list. Only those that a
-     * quarantined node stores remain.
+     * Fails lock requests without sending them, because the Redis node may not vote, and removes them from the list. A
+     * request stays if the node is in quarantine and can store it anyway, such as a renewal.
      */
     private void refuseWithoutVote(List<PendingRequest> requests) {
         for (PendingRequest pendingRequest : requests) {
@@ -511,8 +513,8 @@ final class RedisLockNode implements LockNode {
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
         if (set.external() && call.hasLockRequests() && call.marker != null && answer instanceof List<?> vote) {
-            // The vote belongs to the call's marker, because lock requests take effect only if the server has the
-            // marker that they carry.
+            // Identify the server by the admission marker that the call carried. That is safe, because a server
+            // executes lock requests only if it stores the same marker.
             Members members =
                     Replies.parseMembers(Replies.stringAt(vote, 0), set.nodes().size());
             voter = Optional.of(new Voter(nodeIndex, call.marker.generation(), members));
@@ -522,15 +524,16 @@ final class RedisLockNode implements LockNode {
         }
         List<Request> requests = new ArrayList<>(call.requests.size());
         call.requests.forEach(pendingRequest -> requests.add(pendingRequest.request));
-        // Parse the whole reply before completing any request, because a call with a malformed reply counts as
-        // unanswered.
+        // Parse the whole reply before completing any request, so that a malformed reply fails all requests of the
+        // call.
         boolean isInQuarantine = call.hasLockRequests() && call.marker != null && call.marker.isForQuarantine();
         List<Reply> replies =
                 Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adoptMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
-            // Send renewals to a quarantined node only if it has no marker at all. A renewal raises the node's greatest
-            // token, which would hide that its disk was restored from an older state.
+            // Start sending renewals to a quarantined node only if it is empty, with no admission marker at all. A node
+            // with an old marker may have been restored from an older disk state. A renewal would raise its greatest
+            // fencing token, and so hide that.
             if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
                 marker = AdmissionMarker.forQuarantine(loss.nonce());
             }
@@ -542,8 +545,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Retries, in a separate call, those of the refused requests that a node can still execute while it is out of
-     * memory. The others get no vote.
+     * Handles requests that the Redis node refused for lack of memory. Those that need no more memory, such as renewals
+     * and releases, are retried in a separate call. The others fail with {@link Reply.NoVote}.
      */
     private void retryOnFullNode(List<PendingRequest> refused, AdmissionMarker callMarker) {
         List<PendingRequest> possible = new ArrayList<>(refused.size());
@@ -564,8 +567,9 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Adopts the admission marker that the node has reported, if it belongs to this node and this server process.
-     * Returns the reply for requests that carried an outdated marker.
+     * Stores the admission marker (the permission to vote) that the Redis node has reported, so that later lock
+     * requests carry it. A marker of another node or server process is discarded. Returns the refusal for the requests
+     * that carried an outdated marker.
      */
     private Reply adoptMarker(String text) {
         marker = text.isEmpty()
@@ -601,8 +605,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Whether a response has arrived but has not been handled yet. It checks the stages in the order in which a
-     * response passes them, so that it cannot miss one that is moving on.
+     * Whether a response has arrived but has not been handled yet. It checks the connection first, and the task queue
+     * second. A response moves in that order, so it cannot slip between the two checks.
      */
     private boolean hasUnhandledResponse(NodeConnection open) {
         return open.hasUnreadBytes() || unhandledReplyCount.get() > 0;

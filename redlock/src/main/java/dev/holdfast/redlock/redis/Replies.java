@@ -26,13 +26,16 @@ import redis.clients.jedis.exceptions.JedisDataException;
  */
 final class Replies {
 
-    /** The maximum length of a string in a reply. The longest real one is a refusal that names two node sets. */
+    /**
+     * The maximum length of a string in a reply. The longest string that the scripts return is an error message that
+     * names two node sets.
+     */
     private static final int MAX_STRING_BYTES = 1000;
 
     /**
-     * The exclusive upper limit of the numbers in a reply. The scripts refuse fencing tokens from 2^52 on, and this
-     * process proposes a token above those that it has seen. The limit keeps one faulty node from making it propose a
-     * token that all other nodes refuse.
+     * The exclusive upper limit of the numbers in a reply. This process proposes fencing tokens above those that it has
+     * seen, and the scripts refuse tokens from 2^52 on. Without the limit, one faulty Redis node could report a huge
+     * token, and all other nodes would then refuse this process's proposals.
      */
     private static final long NUMBER_LIMIT_EXCLUSIVE = (1L << 52) - 1;
 
@@ -41,8 +44,8 @@ final class Replies {
     /**
      * Parses the reply to one call into one reply per request.
      *
-     * @param onMarker receives the node's admission marker if the reply contains it, and returns the reply for a
-     *     request that carried a different marker
+     * @param onMarker called if the reply contains the node's current admission marker (its permission to vote). Its
+     *     result is the reply to requests that the node refused for carrying an outdated marker
      */
     static List<Reply> parseCallReply(List<Request> requests, Object rawReply, Function<String, Reply> onMarker) {
         // The script returns one result per request, or a single result for all of them. The latter is an error, a
@@ -162,7 +165,10 @@ final class Replies {
         return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, signed);
     }
 
-    /** Parses the members that an external node has recorded. The text is empty until the node is first probed. */
+    /**
+     * Parses an external Redis node's list of the servers that belong to its node set. The text is empty until the node
+     * is first probed.
+     */
     static Members parseMembers(String text, int nodes) {
         List<Member> members = text.isEmpty()
                 ? Collections.nCopies(nodes, Member.UNRECORDED)

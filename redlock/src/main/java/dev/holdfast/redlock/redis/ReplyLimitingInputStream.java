@@ -17,8 +17,8 @@ final class ReplyLimitingInputStream extends FilterInputStream {
     private static final int MAX_REPLY_BYTES = 1 << 20;
 
     /**
-     * The memory that is charged for each array element, in addition to its bytes. It is large because an error element
-     * becomes an exception with a stack trace.
+     * The size that each array element adds toward {@link #MAX_REPLY_BYTES}, in addition to its own bytes. It is large
+     * because an error element becomes an exception with a stack trace.
      */
     private static final int ELEMENT_OVERHEAD_BYTES = 256;
 

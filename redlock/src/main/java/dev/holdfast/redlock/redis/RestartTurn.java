@@ -7,9 +7,10 @@ import java.util.Optional;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * A lease on the right to restart a Redis node of a shared set, which only one cluster holds at a time. It is a key
- * with a TTL on a quorum of nodes. It protects only availability, and no vote depends on it. It needs no lock engine,
- * so even a cluster that must not store its signature on the nodes can take it. Calls block for a few round trips.
+ * A lease on the right to restart a Redis node that several clusters share, so that only one cluster restarts nodes at
+ * a time. It is a key with a TTL on a quorum of nodes. It protects only availability, and the safety of locks does not
+ * depend on it. It does not use the lock engine, so even a cluster that must not register itself on the nodes can take
+ * it. Calls block for a few round trips.
  *
  * @hidden
  */
@@ -50,8 +51,8 @@ public final class RestartTurn {
         if (runOnEachNode(ACQUIRE_SCRIPT) >= NodeCalls.quorum(set)) {
             return true;
         }
-        // Withdraw from a minority of nodes. Otherwise clusters that each have a minority would all wait for the
-        // expiry.
+        // No quorum, so release the key on the nodes that granted it. Otherwise clusters that each got a minority would
+        // block each other until their keys expire.
         runOnEachNode(RELEASE_SCRIPT);
         return false;
     }

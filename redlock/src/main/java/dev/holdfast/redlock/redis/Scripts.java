@@ -37,12 +37,18 @@ final class Scripts {
 
     // The codes of the request kinds. The constants have the same names in lock.lua.
     private static final String ACQUIRE = "A";
+
+    /** Acquires a lock as a queued waiter, or with evidence that the holder's lease has expired. */
     private static final String ACQUIRE_AFTER_WAIT = "B";
     private static final String RENEW = "R";
     private static final String COMMIT = "C";
+
+    /** Releases a lock gracefully, without naming a successor. */
     private static final String RELEASE_IN_ORDER = "X";
     private static final String RELEASE = "Y";
     private static final String RELEASE_TO_SUCCESSOR = "Z";
+
+    /** Releases a lock, and refuses it to all clients for a while. This implements {@code keepFor}. */
     private static final String RELEASE_AND_REFUSE = "K";
     private static final String READ = "O";
     private static final String READ_AND_QUEUE = "P";
@@ -104,7 +110,10 @@ final class Scripts {
         return set.external() ? command.add(script.scriptName()) : command;
     }
 
-    /** Encodes a request about the node itself: a status request, an admission or a readmission. */
+    /**
+     * Encodes a request about the Redis node itself rather than a lock: to read its status, or to allow it to vote
+     * (admission and readmission).
+     */
     CommandArguments encodeNodeRequest(Request request, boolean sendSource) {
         return switch (request) {
             case Request.Status(var nonce) ->
@@ -128,7 +137,8 @@ final class Scripts {
                 .add(admit.nonce())
                 .add(formatToken(admit.floor()))
                 .add(admit.longestLeaseMillis())
-                // A node that has lost its marker cannot report that it is durable, so also use the set's setting.
+                // The durable flag is stored in the admission marker. A node that has lost that marker cannot report
+                // the flag, so also use the set's setting.
                 .add(admit.durable() || set.durable() ? ONE : ZERO);
     }
 
@@ -179,16 +189,16 @@ final class Scripts {
     }
 
     /**
-     * Whether a node that is out of memory still executes the requests that {@link #reduceForFullNode(Request)} returns. Only
-     * functions can run on such a node.
+     * Whether requests that need no more memory, such as renewals, still work on a Redis node that is out of memory.
+     * That requires Redis functions instead of plain scripts. See {@link #reduceForFullNode(Request)}.
      */
     boolean supportsFullNodes() {
         return set.functions();
     }
 
     /**
-     * Reduces a request to the form that a node can execute while it is out of memory. Returns empty if the request may
-     * need memory.
+     * Returns a version of the request that a Redis node can execute while it is out of memory, such as a release
+     * without its successor. Returns empty if there is none, as for an acquisition.
      */
     static Optional<Request> reduceForFullNode(Request request) {
         return switch (request) {
@@ -317,8 +327,8 @@ final class Scripts {
     }
 
     /**
-     * Encodes a departure as the entry's dirty flag, which says whether the last holder vanished. A dash keeps the
-     * current flag.
+     * Encodes how a holder gave up its lease as the dirty flag of the lock's entry: 0 for a graceful release, and 1 if
+     * the next holder must wait for {@code lockDelay}. A dash leaves the stored flag unchanged.
      */
     private static byte[] dirtyFlag(Departure departure) {
         return switch (departure) {
@@ -329,8 +339,8 @@ final class Scripts {
     }
 
     /**
-     * Builds the entry that the node stores for an acquisition, provided that the proposed token is large enough and
-     * that the last holder released the lock gracefully.
+     * Builds the lock entry for an acquisition. The Redis node stores it unchanged in the common case: the proposed
+     * fencing token is large enough, and the last holder released the lock gracefully.
      */
     private static String proposedEntry(Request.Acquire acquire) {
         return formatToken(acquire.hint())
@@ -407,8 +417,8 @@ final class Scripts {
     }
 
     /**
-     * Loads a script from the jar, and strips its indentation and comment lines, because one Secret has to hold the
-     * scripts of all versions. Line numbers are preserved, because Redis reports them in errors.
+     * Loads a script from the jar, and strips its indentation and comment lines, because the scripts of all versions
+     * must fit into one Kubernetes Secret. Line numbers are preserved, because Redis reports them in errors.
      */
     static byte[] readScript(String name) {
         try (InputStream in = Scripts.class.getResourceAsStream("lua/" + name)) {

@@ -36,10 +36,7 @@ public final class SharedNodes {
      */
     public static final List<String> SETTINGS = List.of("proto-max-bulk-len 1mb", "client-query-buffer-limit 1mb");
 
-    /**
-     * The number of keys per batch. A Redis node sends this many markers, or scans this many keys, in less than a
-     * millisecond.
-     */
+    /** The number of keys per batch. A Redis node reads or scans this many keys in less than a millisecond. */
     private static final int BATCH_SIZE = 500;
 
     /**
@@ -49,8 +46,9 @@ public final class SharedNodes {
     private static final String MARKER_READ_END_OFFSET = "1023";
 
     /**
-     * The delay between two Redis nodes' removal of a password. A client reconnects within this time, and the delays of
-     * nine nodes fit into the timeout of a call.
+     * The delay between removing an old password from one Redis node and from the next. The removal disconnects the
+     * user's clients, and they reconnect within this time, so they keep a quorum. Even with nine nodes, the delays fit
+     * into the timeout of a call.
      */
     private static final Duration PASSWORD_REMOVAL_STAGGER = Duration.ofMillis(1500);
 
@@ -132,9 +130,9 @@ public final class SharedNodes {
     }
 
     /**
-     * Creates new node sets, and admits the Redis nodes to them immediately, without a quarantine. The uids must be new
-     * and random, and no other process may know them yet. The nodes must already have the functions. A node that is
-     * unreachable joins the sets later, after its quarantine.
+     * Creates new node sets, and lets the Redis nodes vote on their locks immediately, without the usual quarantine.
+     * The uids must be new and random, and no other process may know them yet. The nodes must already have the
+     * functions. A node that is unreachable joins the sets later, after its quarantine.
      *
      * @return the uids on which a quorum of nodes votes. Discard the others
      */
@@ -169,7 +167,8 @@ public final class SharedNodes {
     /**
      * Configures the functions, the ACL users and the connection limit of the Redis nodes. It never removes functions,
      * but removes all users that are not given. It closes the connections of removed users, and of users that lose a
-     * password. The nodes remove a password 1.5 s apart, so that its user keeps a quorum.
+     * password. A password is removed from one node at a time, 1.5 s apart, so that its user stays connected to a
+     * quorum.
      *
      * @param functions a result of {@link Functions#file}; empty for none
      * @param users all users, at most 3,000, including the one that this instance logs in as. The user {@code default}
@@ -193,9 +192,9 @@ public final class SharedNodes {
     }
 
     /**
-     * Replaces the ACL users of one node, and returns how many were removed. It sets every user, even an unchanged one.
-     * For 3,000 users, that keeps Redis 7.0 busy for up to a second, but in short commands. Listing all users to
-     * compare them would block it for as long in a single command.
+     * Replaces the ACL users of one node, and returns how many were removed. It sets every user, even an unchanged one,
+     * instead of comparing first. For 3,000 users, either way keeps Redis 7.0 busy for up to a second. But other
+     * clients are served between the many short commands, and not during a single listing of all users.
      */
     private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
         Set<String> losing = findUsersLosingPassword(wanted, connection);
@@ -247,8 +246,8 @@ public final class SharedNodes {
     }
 
     /**
-     * Returns, for each Redis node, the uids of those given sets on which it currently votes. It may have lost the data
-     * of the other sets, or never have voted on them.
+     * Returns, for each Redis node, the uids of the given node sets whose locks it may currently vote on. For any other
+     * set, the node may have lost the data, or may never have joined it.
      */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
@@ -272,8 +271,8 @@ public final class SharedNodes {
     }
 
     /**
-     * Whether the marker admits this server process under this node id. A malformed marker counts as false, because a
-     * set's own user can write any text there, and that must not affect other sets.
+     * Whether a stored admission marker allows this server process to vote under this node id. A malformed marker
+     * counts as false, because a set's own user can write any text there, and that must not affect other sets.
      */
     private static boolean isVotingMarker(String marker, String id, String runId) {
         try {

@@ -26,8 +26,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
  * Ends the quarantine of Redis nodes that have lost their data, on node sets that no other process is currently using.
- * It runs one lock engine per set, which readmits nodes as in any process that uses the set. All engines share one
- * connection to each node, so there can be thousands of sets. Thread-safe.
+ * It runs one lock engine per set, which waits out each quarantine and then lets the node vote again, as a sidecar's
+ * engine would. All engines share one connection to each node, so there can be thousands of sets. Thread-safe.
  *
  * @hidden
  */
@@ -37,8 +37,8 @@ public final class SharedQuarantine implements AutoCloseable {
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofMinutes(2).toNanos();
 
     /**
-     * How long no new connection to a Redis node is attempted after a failed one. Otherwise each set would wait for its
-     * own attempt.
+     * The backoff after a failed attempt to connect to a Redis node. Requests fail at once during it. Otherwise each
+     * node set would wait for its own attempt to fail.
      */
     private static final long RECONNECT_BACKOFF_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -48,7 +48,10 @@ public final class SharedQuarantine implements AutoCloseable {
     private final List<SharedConnection> nodeConnections;
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
     private final IntConsumer onClockRecoveries;
-    /** The number of the open engines' clock recoveries that have already been reported. */
+    /**
+     * The sum of {@link NodeStatus#recoveredByClock} over the open engines, as of the last report to
+     * {@link #onClockRecoveries}.
+     */
     private int reportedRecoveries;
 
     private Environment.Timer idleTimer = () -> {};
@@ -94,17 +97,19 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /**
-     * Watches exactly the sets with these uids, and stops watching all others. Returns immediately. All watching stops
-     * two minutes after the last call.
+     * Watches exactly the node sets with these uids, to end the quarantines of their Redis nodes, and stops watching
+     * all other sets. Returns immediately. All watching stops two minutes after the last call.
      */
     public void watch(Set<String> uids) {
         watch(uids, _ -> Optional.empty());
     }
 
     /**
-     * Like {@link #watch(Set)}, with the option of shorter quarantines, and with their expected ends as a result.
+     * Like {@link #watch(Set)}, but can shorten the quarantines, and returns when each set is expected to have a quorum
+     * again.
      *
-     * @param early supplies the early admission for the uid of a set that is not watched yet
+     * @param early supplies, by uid, the policy that may shorten a set's quarantines. It is called when a set is first
+     *     watched
      * @return each set's {@link Redlock#quorumExpectedAt}, if it has one, by uid
      */
     public synchronized Map<String, Instant> watch(Set<String> uids, Function<String, Optional<EarlyAdmission>> early) {
@@ -123,8 +128,8 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /**
-     * Closes the engines of all other sets. It also reports the new clock recoveries of all engines, because the count
-     * of a closed engine is lost.
+     * Closes the engines of all node sets except the given ones. It also reports how much
+     * {@link NodeStatus#recoveredByClock} has grown, because a closed engine's count would be lost.
      */
     private void closeEnginesExcept(Set<String> uids) {
         int total = 0;
@@ -240,8 +245,8 @@ public final class SharedQuarantine implements AutoCloseable {
                 return new Reply.Unreachable(Failures.describe(e));
             } catch (RuntimeException e) {
                 disconnect();
-                // Back off only if connecting has failed. One set's values can make a reply too large, so only the next
-                // connection shows whether the node itself is down.
+                // Back off only if connecting has failed. A failure on an open connection may be caused by one set's
+                // oversized values, and must not delay the other sets.
                 if (!isConnected) {
                     connectFailureReason = Failures.describe(e);
                     connectFailedAt = environment.now();

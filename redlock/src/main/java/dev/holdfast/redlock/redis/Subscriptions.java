@@ -12,8 +12,8 @@ import java.util.function.Consumer;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * The Pub/Sub channels to which this process subscribes on one Redis node, and their observers. Only that node's serial
- * tasks use it.
+ * The Pub/Sub channels to which this process subscribes on one Redis node, and their observers. Not thread-safe: only
+ * the serial executor of that node's {@link RedisLockNode} uses it.
  */
 final class Subscriptions {
 

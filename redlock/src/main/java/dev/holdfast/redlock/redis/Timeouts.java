@@ -15,7 +15,7 @@ final class Timeouts {
      */
     private static final long CHECK_INTERVAL_NANOS = 50_000_000;
 
-    /** A second connection is attempted when a node that owes replies has sent nothing for this long. */
+    /** A second connection is attempted when calls are in flight, and the Redis node has sent nothing for this long. */
     private static final long UNRESPONSIVE_TIMEOUT_NANOS = 500_000_000;
 
     /**
@@ -25,8 +25,8 @@ final class Timeouts {
     private static final long DISCONNECT_TIMEOUT_NANOS = 5_000_000_000L;
 
     /**
-     * The maximum factor by which slow replies stretch the other timeouts. Without stretching, a node that is merely
-     * overloaded would do all its work in vain, and get the retries on top.
+     * The maximum factor by which slow replies stretch the other timeouts. With fixed timeouts, all replies of an
+     * overloaded Redis node would arrive too late to be used, and the retries would add to its load.
      */
     private static final int MAX_TIMEOUT_FACTOR = 8;
 
@@ -49,8 +49,8 @@ final class Timeouts {
     }
 
     /**
-     * Restarts the measurement of how long the node has been unresponsive. Call it when the node has sent something, or
-     * begins to owe a reply.
+     * Restarts the measurement of how long the node has been unresponsive. Call it when the node has sent something,
+     * and when a call is sent while no other is in flight.
      */
     void restartResponseWait(Tick now) {
         responseWaitStopwatch.restart(now);
@@ -82,8 +82,8 @@ final class Timeouts {
     }
 
     /**
-     * Whether to defer timeouts if a reply is waiting to be read. The reader thread may be starved of CPU while the
-     * timers still run.
+     * Whether requests should not time out yet if a reply has arrived but is still unread. The delay is then not the
+     * Redis node's fault: the reader thread may be starved of CPU while the timers still run.
      */
     boolean mayWaitForReader(Tick now) {
         long silent = responseWaitStopwatch.elapsedNanos(now);

@@ -8,8 +8,9 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Notifies a pod through Redis that Kubernetes cannot reach it, by writing the roster that it reads with
- * {@link Redlock#unreachableMarksRoster}. No lease depends on that roster.
+ * Notifies a pod through Redis that Kubernetes cannot reach it, so that it hands its locks over. It adds the lock's
+ * name to a list in Redis, which the pod reads with {@link Redlock#unreachableMarksRoster}. No lease depends on that
+ * list.
  *
  * @hidden
  */
