@@ -27,8 +27,9 @@ import java.util.stream.Stream;
 final class Faults {
 
     /**
-     * Maximum age up to which a new node set may still be in its first quarantine. A new external set starts to vote
-     * after twice its {@code maxLeaseDuration}, which is at most ten minutes.
+     * How long after its creation a node set without a quorum raises no alert, provided that its Redis nodes respond.
+     * The nodes of a new external set count toward the quorum only after twice its {@code maxLeaseDuration}, and that
+     * setting is at most ten minutes.
      */
     private static final Duration MAX_FIRST_QUARANTINE_DURATION = Duration.ofMinutes(20);
 
@@ -86,9 +87,9 @@ final class Faults {
     }
 
     /**
-     * Whether all pods of a lock are stuck in phase Pending. A {@code WhenHeld} pod is Pending on purpose while it
-     * waits for its locks. That counts as stuck only if another pod's sidecar has started and its application has not,
-     * because that pod may hold the lock without working.
+     * Whether all pods of a lock are stuck in phase Pending. A pod with start mode {@code WhenHeld} is Pending on
+     * purpose while it waits for its locks, so it is normally not a fault. It is one if the sidecar of any of these
+     * pods has passed its startup probe, because that pod may hold the lock while its application does not start.
      */
     private static boolean areAllStuckPending(List<Pod> pods) {
         return !pods.isEmpty()
@@ -99,7 +100,10 @@ final class Faults {
                         || pods.stream().anyMatch(LockHolders::hasSidecarPassedStartupProbe));
     }
 
-    /** Returns the node sets that are not Ready, except new ones that only wait for their first quarantine to end. */
+    /**
+     * Returns the node sets that are not Ready, except terminating ones, and new ones whose Redis nodes are still in
+     * their first quarantine.
+     */
     static Stream<FaultyResource> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
         return sets.filter(set -> !isReady(conditions(set)))
                 .filter(set -> !set.isMarkedForDeletion() && !isInFirstQuarantine(set, now))

@@ -8,8 +8,9 @@ import java.net.HttpURLConnection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records whether this installation was upgraded, which means that an operator of compatibility format 3 or older has
- * run in this namespace. The chart cannot tell, because Argo CD renders every upgrade as a fresh installation.
+ * Records whether this installation was upgraded, which means that an old operator version (compatibility format 3 or
+ * older) has run in this namespace. The chart cannot tell, because Argo CD renders every upgrade as a fresh
+ * installation.
  *
  * <p>Each of those older operators has left its leader election Lease behind. So the first newer operator checks for
  * that Lease before it campaigns, and stores the result. The record is a Lease too, because the operator already has
@@ -29,15 +30,16 @@ final class InstallationRecord {
     }
 
     /**
-     * Whether the installation was upgraded. True until {@link #load} succeeds, because the older defaults surprise
-     * nobody.
+     * Whether the installation was upgraded. An upgraded installation keeps the older default settings. Returns true
+     * until {@link #load} succeeds, because those defaults are the conservative choice.
      */
     boolean isUpgraded() {
         return !Boolean.FALSE.equals(isUpgraded);
     }
 
     /**
-     * Reads the installation record, or creates it if there is none. Call it before each campaign.
+     * Reads the installation record, or creates it if there is none. Call it each time before this replica joins the
+     * leader election.
      *
      * @return true if this call loaded the record, false if an earlier call already had
      * @throws KubernetesClientException if a request fails

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  */
 final class InterimReconciler implements AutoCloseable {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.StandIn");
 
     private static final Duration LEASE_POLL_INTERVAL = Duration.ofSeconds(1);
@@ -55,14 +55,16 @@ final class InterimReconciler implements AutoCloseable {
     }
 
     /**
-     * Starts the background thread. It runs until {@link #close}, or until this replica's own loops have taken over.
+     * Starts the background thread. It runs until {@link #close}, or until this replica is the leader and its reconcile
+     * loops do this work.
      */
     void start() {
         thread.start();
     }
 
     /**
-     * Whether the operator's leader may be lost, according to the last read of the Lease. True before the first read.
+     * Whether the operator may have no working leader: the last read of the Lease showed the leader as absent, or no
+     * renewal has been seen yet. True before the first read.
      */
     boolean mayLeaderBeLost() {
         return mayLeaderBeLost;

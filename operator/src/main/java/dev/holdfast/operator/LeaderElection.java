@@ -31,9 +31,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Elects the operator replica that runs the reconcile loops, using Fabric8's leader elector on a Kubernetes Lease. A
- * replica that loses the Lease creates new loops and continues as a standby. The Operator SDK's own election would exit
- * the process instead, and take the webhook down with it. While there is no leader, {@link InterimReconciler} keeps Services and
- * labels pointing at the lock holders. Thread-safe.
+ * replica that loses the Lease creates new reconcile loops and continues as a standby. The Operator SDK's own election
+ * would exit the process instead, and take the webhook down with it. While there is no leader,
+ * {@link InterimReconciler} keeps Services and labels pointing at the lock holders. Thread-safe.
  *
  * <p>As with every lease, two replicas may briefly reconcile at the same time. That is safe, because they either write
  * the same content or write conditionally.
@@ -65,15 +65,15 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(20);
 
     /**
-     * Maximum factor by which the retry period grows while campaigns keep failing. Each campaign lists all objects,
-     * which would further load an API server that is already too slow.
+     * Maximum factor by which the retry period grows while attempts to join the election keep failing. Each attempt
+     * lists all objects, which would further load an API server that is already too slow.
      */
     private static final int MAX_BACKOFF_FACTOR = 8;
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
     /**
-     * Timeout of API requests. It is short, because the elector notices that its Lease has expired only between two
-     * requests.
+     * Timeout of API requests. It is short, because Fabric8's leader elector cannot notice that its Lease has expired
+     * while a request is in flight.
      */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
 
@@ -120,8 +120,8 @@ final class LeaderElection implements AutoCloseable {
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
                         .withConnectionTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
-                        // Disable automatic retries, because the loops retry by themselves. A refused eviction must not
-                        // be repeated, because another Redis node may be down by then.
+                        // Disable automatic retries, because the reconcile loops retry by themselves. A refused
+                        // eviction must not be repeated, because another Redis node may be down by then.
                         .withRequestRetryBackoffLimit(0)
                         .build())
                 .withKubernetesSerialization(client.getKubernetesSerialization())
@@ -178,8 +178,9 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Detects a restore of etcd by a decrease of the Lease's resourceVersion, and then restarts the campaign. After a
-     * restore, a watch waits forever for a version that does not exist yet, although it still responds to pings.
+     * Detects a restore of etcd by a decrease of the Lease's resourceVersion, and then makes this replica rebuild its
+     * caches and rejoin the election. After a restore, a watch waits forever for a version that does not exist yet,
+     * although it still responds to pings.
      */
     private void detectEtcdRestore(long versionBeforeRead, String currentVersion) {
         if (currentVersion.matches("\\d{1,18}")) {
@@ -217,8 +218,8 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Returns why this replica cannot campaign: the API server rejects its token, or it waits for a
-     * {@link PreviousInstallation}. Empty if it can campaign.
+     * Returns why this replica cannot join the leader election: the API server rejects its token, or pods still use a
+     * {@link PreviousInstallation}. Empty if it can join.
      */
     Optional<String> campaignBlockedReason() {
         return isUnauthorized ? Optional.of(UNAUTHORIZED_MESSAGE) : previousInstallationConflict;
@@ -260,7 +261,8 @@ final class LeaderElection implements AutoCloseable {
                                         .orElse(
                                                 "cannot reconcile; the operator tries again. If that lasts, check that the whole chart is installed, with CRDs and roles"));
             }
-            // Discard the wake-up that the last election left behind, which would cut this backoff short.
+            // Discard any wake-up signal that is left from the last election, because it would end the following wait
+            // at once.
             wakeUpSignal.drainPermits();
             if (!closed) {
                 awaitWakeUp(delay.minusMillis(ThreadLocalRandom.current().nextLong(delay.toMillis() / 2)));
@@ -280,8 +282,8 @@ final class LeaderElection implements AutoCloseable {
 
     /**
      * Runs one campaign with new reconcile loops: fills their caches, joins the election, and reconciles after winning
-     * it. Returns when the Lease is lost, this replica resigns or closes, etcd is restored, or a skipped namespace has
-     * become readable.
+     * it. Returns when the Lease is lost, this replica resigns or closes, etcd is restored, or the operator has gained
+     * access to a namespace that it had to skip.
      *
      * @return whether this replica has resigned because of {@link RedisIsolationDetector}
      */
@@ -344,8 +346,8 @@ final class LeaderElection implements AutoCloseable {
                 leading = false;
                 log.atInfo().addKeyValue("identity", identity).log("this replica stopped reconciling");
             }
-            // The loops are closed at this point, so another replica may lead. Cancelling waits for a renewal that is
-            // in flight.
+            // The reconcile loops have stopped at this point, so it is safe to let another replica lead. Cancelling
+            // waits for a renewal that is in flight.
             election.cancel(false);
             releaseLease();
         }

@@ -16,8 +16,9 @@ final class LeaderLiveness {
     static final Duration RENEWAL_TIMEOUT = Duration.ofSeconds(3);
 
     /**
-     * How long a new leader still counts as absent after a take-over. Its loops wait up to ten seconds for the Redis
-     * nodes, one of which may have been lost together with the old leader.
+     * How long this replica keeps its interim reconciler running after it has taken over as leader. Its reconcile loops
+     * may first wait up to ten seconds for the Redis nodes, because one of those may have failed together with the old
+     * leader.
      */
     static final Duration WARM_UP_PERIOD = Duration.ofSeconds(15);
 
@@ -71,7 +72,10 @@ final class LeaderLiveness {
         return isLeaderAbsent || !hasSeenRenewal;
     }
 
-    /** Whether this replica leads and is past any warm-up, so that its own loops need no interim help. */
+    /**
+     * Whether this replica is the leader and no longer needs the {@link InterimReconciler}. If it has replaced another
+     * leader, that is the case only after {@link #WARM_UP_PERIOD}.
+     */
     boolean hasTakenOver(long now) {
         return leadingSinceNanos != null
                 && (!hasSeenOtherLeader || now - leadingSinceNanos >= WARM_UP_PERIOD.toNanos());

@@ -59,7 +59,7 @@ final class OperatorApp implements AutoCloseable {
     private final LeaderElection leaderElection;
     private final HttpServer healthServer;
     private volatile boolean shuttingDown;
-    /** The reconcile loops of the latest campaign. Null before the first campaign. */
+    /** The current reconcile loops, which are recreated for each leader election. Null before the first election. */
     private volatile @Nullable ReconcileLoops currentLoops;
 
     /** @param redisClient connects to the Redis nodes */
@@ -90,7 +90,10 @@ final class OperatorApp implements AutoCloseable {
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    /** Whether the cluster runs OpenShift. False until the first loops exist, but the webhook gets no requests then. */
+    /**
+     * Whether the cluster runs OpenShift. Returns false until the reconcile loops have been created. That is harmless,
+     * because the replica is not ready then, and so its webhook gets no requests.
+     */
     private boolean isOpenShift() {
         ReconcileLoops loops = currentLoops;
         return loops != null && loops.nodeSetReconciler.isOpenShift();
@@ -144,8 +147,8 @@ final class OperatorApp implements AutoCloseable {
         }
         webhook.listenFailure().or(certificate::notReadyReason).ifPresent(notReadyReasons::add);
         leaderElection.campaignBlockedReason().ifPresent(notReadyReasons::add);
-        // Failing readiness until the caches were filled once reveals a broken installation. After that, a replica
-        // stays ready even without loops, because the webhook does not need them.
+        // Report not ready until the informer caches have been filled once, so that a broken installation is noticed.
+        // Later failures of the reconcile loops do not affect readiness, because the webhook works without them.
         if (!leaderElection.hasFilledCaches()) {
             notReadyReasons.add("the operator has not read the locks yet");
         }

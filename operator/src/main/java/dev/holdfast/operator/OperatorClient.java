@@ -17,7 +17,7 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * Builds Kubernetes clients that trim responses: they keep only the fields that the operator reads, and only up to a
  * size limit. This limits memory, because users write these objects and the operator caches them. The package
- * {@code withTrimmingEnabled} defines what is kept.
+ * {@code dev.holdfast.operator.trimming} defines what is kept.
  *
  * <p>Never write a trimmed object back as a whole. Patch the field that changes, or use {@link SecretView#withFullMetadata}.
  */

@@ -26,8 +26,9 @@ public final class OperatorMain {
     private static final Duration SHUTDOWN_DRAIN_DELAY = Duration.ofSeconds(3);
 
     /**
-     * How long a leader that shuts down waits for the cluster's Redis to regain its quorum. This is enough for new
-     * Redis pods and the quarantine of a default lease, and leaves time to close within the termination grace period.
+     * How long a leader that shuts down waits for the cluster's Redis to regain its quorum. This is long enough for new
+     * Redis pods to start and to finish their quarantine, if locks use the default lease duration. It is short enough
+     * to shut down within the pod's termination grace period.
      */
     private static final Duration QUORUM_WAIT_TIMEOUT = Duration.ofSeconds(17);
 
@@ -45,8 +46,8 @@ public final class OperatorMain {
         // Cache DNS results only briefly, because a Redis node gets a new IP address when its pod moves.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
-        // Close idle HTTP connections after 4 s. By the time the first request on a dead connection times out, the
-        // other dead connections have then left the pool.
+        // Close idle HTTP connections after 4 s. If a network failure breaks all pooled connections, only one request
+        // then has to time out, because the other connections expire meanwhile.
         System.setProperty("jdk.httpclient.keepalive.timeout", "4");
         try {
             OperatorConfig config = OperatorConfig.read(System.getenv());

@@ -53,8 +53,9 @@ final class OperatorMetrics {
     }
 
     /**
-     * Registers the counter of quarantines that were ended by relying on wall clocks. It has no labels, so that its
-     * series exists before the first increment, which Prometheus would otherwise miss.
+     * Registers the counter of Redis nodes that left quarantine while too few other nodes were readable, so that only
+     * wall clocks kept the fencing tokens in order. It has no labels, so that its series exists before the first
+     * increment, which Prometheus would otherwise miss.
      */
     void registerClockRecoveryCounter(NodeClient nodes) {
         FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockBasedRecoveryCount)

@@ -13,9 +13,9 @@ import java.util.stream.Stream;
  * reconciled then, it would replace the ACL users of those Redis nodes, and the pods would lose their locks.
  *
  * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. Any team can
- * create a node set named {@code cluster}, and that must not stop the operator. So the evidence is the capacity
- * condition in the set's status: an operator writes it only for its own cluster's Redis, and removes it from a set in
- * any other namespace.
+ * create a node set named {@code cluster}, and that must not stop the operator. So only a set with a
+ * {@code CapacitySufficient} condition counts. An operator writes that condition only for its own cluster-wide node
+ * set, and removes it from a set in any other namespace.
  */
 final class PreviousInstallation {
 

@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ReconcileLoops implements AutoCloseable {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.Reconciliation");
 
     private static final int HTTP_FORBIDDEN = 403;
@@ -242,14 +242,17 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
-     * Whether all informer caches are filled and up to date. If not, the replica at most routes traffic to the holders,
-     * and draws no conclusions about pods from its caches.
+     * Whether all informer caches are filled and up to date. If not, the replica only keeps Services and labels
+     * pointing at the lock holders, and does not act on the cached state of pods.
      */
     boolean hasCurrentCaches() {
         return canRoute() && watchTracker.areCurrent();
     }
 
-    /** Whether the caches needed to route traffic to the holders are up to date. If not, the replica writes nothing. */
+    /**
+     * Whether the caches that are needed to point Services at the lock holders are up to date. If not, the replica
+     * writes nothing.
+     */
     boolean canRoute() {
         return areCachesFilled && !isClosed.get() && watchTracker.areRoutingWatchesCurrent();
     }
@@ -266,7 +269,7 @@ final class ReconcileLoops implements AutoCloseable {
         }
     }
 
-    /** Starts reconciling, beginning with all events since {@link #fillCaches}. */
+    /** Starts reconciling. The events that have been queued since {@link #fillCaches} are processed first. */
     void startReconciling() {
         nodeSetController.startEventProcessing();
         lockController.startEventProcessing();
@@ -297,14 +300,18 @@ final class ReconcileLoops implements AutoCloseable {
                 new InjectedPodSource().listCached());
     }
 
-    /** Creates the task that updates the holders' Services and labels while no loops run. Requires filled caches. */
+    /**
+     * Creates the task that updates the holders' Services and labels while the operator has no active leader. Requires
+     * filled caches.
+     */
     EndpointSync newEndpointSync() {
         return new EndpointSync(lockController, lockReconciler);
     }
 
     /**
-     * Tracks quarantines on the cluster's Redis while the leader may be lost, and pauses that tracking otherwise.
-     * Call it periodically on a standby. It needs no caches, and blocks on network calls.
+     * Times the quarantines of restarted Redis nodes while the operator's leader may be down, so that this replica can
+     * end them sooner if it takes over. Otherwise it pauses that timing. Call it periodically on a standby. It needs no
+     * caches, and blocks on network calls.
      */
     void pollRedisAsStandby(boolean mayLeaderBeLost) {
         RedisNodeSet cluster = mayLeaderBeLost && settings.clusterNodeSet().isPresent()
@@ -395,7 +402,7 @@ final class ReconcileLoops implements AutoCloseable {
         nodeSetReconciler.stopStandbyWatch();
         sharedSets.close();
         namespaceNodeSets.stop();
-        // The client stays open, because a lock engine may outlive these loops and still use it to read a lease bound.
-        // Its idle connections and threads shut down by themselves.
+        // The client stays open, because the background monitoring of quarantined Redis nodes may outlive these loops
+        // and still use it. Its idle connections and threads shut down by themselves.
     }
 }

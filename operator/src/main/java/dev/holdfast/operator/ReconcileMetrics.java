@@ -48,7 +48,8 @@ final class ReconcileMetrics implements Metrics {
         Tags kind = Tags.of("kind", controller.getAssociatedGroupVersionKind().getKind());
         String name = controller.getConfiguration().getName();
         for (String prefix : new String[] {RUNNING_GAUGE_PREFIX, QUEUE_SIZE_GAUGE_PREFIX}) {
-            // Remove the gauge of earlier loops, which would otherwise stay at its last value.
+            // Remove the gauge that the previous reconcile loops registered, because it would otherwise stay at its
+            // last value.
             registry.find(METRIC_PREFIX + prefix + name).gauges().forEach(registry::remove);
         }
         registry.gauge(METRIC_PREFIX + RUNNING_GAUGE_PREFIX + name, kind, runningCount(name));

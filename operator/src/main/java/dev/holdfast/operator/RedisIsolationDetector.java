@@ -40,8 +40,8 @@ final class RedisIsolationDetector {
     }
 
     /**
-     * Whether the leader should resign now. Returns true only once until this replica has reached Redis again, because
-     * all replicas may be cut off. Call it periodically while this replica leads.
+     * Whether the leader should resign now. Returns true only once per period of isolation. All replicas may be cut
+     * off, and they would otherwise keep passing the leadership around. Call it periodically while this replica leads.
      *
      * @param now monotonic, in nanoseconds
      */

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the workloads with locks whose new pods the API server rejects, as {@code kubectl holdfast check} does. A quota
- * or an admission policy rejects a pod without notifying the operator, so only the workload's {@code FailedCreateEvent}
+ * or an admission policy rejects a pod without notifying the operator, so only the workload's {@code FailedCreate}
  * Event shows it. An Event outlives its cause by an hour, so each one is verified against the workload's current state.
  *
  * <p>One thread polls, and any thread may read the result.
@@ -59,13 +59,13 @@ final class RefusedWorkloads {
     private static final Pattern VALID_NAME_PATTERN = Pattern.compile("[a-z0-9][a-z0-9.-]{0,252}");
 
     /**
-     * Matches the message of a rejection by Holdfast's webhook or admission policies. Those also reject pods with a
-     * misspelled label.
+     * Matches the message of a rejection by Holdfast's webhook or admission policies. Such a rejection counts even if
+     * the workload names no locks, because those also reject pods with a misspelled Holdfast label.
      */
     private static final Pattern HOLDFAST_REFUSAL_PATTERN =
             Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");
 
-    /** The fields that are kept of a {@code FailedCreateEvent} Event. Kind, name and uid identify the workload. */
+    /** The fields that are kept of a {@code FailedCreate} Event. Kind, name and uid identify the workload. */
     private record FailedCreateEvent(
             String namespace,
             String kind,
@@ -120,7 +120,7 @@ final class RefusedWorkloads {
         }
     }
 
-    /** Returns the latest {@code FailedCreateEvent} Event of each workload, by the workload's uid. */
+    /** Returns the latest {@code FailedCreate} Event of each workload, by the workload's uid. */
     private Map<String, FailedCreateEvent> lastRefusals() {
         Map<String, FailedCreateEvent> last = new HashMap<>();
         if (namespaces.isEmpty()) {
