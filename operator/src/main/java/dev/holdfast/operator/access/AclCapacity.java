@@ -20,8 +20,8 @@ final class AclCapacity {
     /** Kubernetes' size limit for the data of a Secret. */
     private static final int MAX_SECRET_BYTES = 1 << 20;
     /**
-     * Space reserved for the Redis configuration, the CAs, the functions of later versions, and the third passwords of
-     * a few users.
+     * Space in the Secret that namespaces may not use. It is reserved for the Redis configuration, the CAs, the Redis
+     * functions of later versions, and the few users that have a third password during a rotation.
      */
     private static final int RESERVED_BYTES = 48 << 10;
 

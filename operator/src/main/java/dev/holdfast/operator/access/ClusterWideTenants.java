@@ -18,7 +18,7 @@ import java.util.function.Function;
 
 /**
  * The tenants of the cluster's Redis: the pods of all namespaces. Each namespace has its own Redis ACL user and its own
- * logical node set.
+ * logical node set, which is a separate key space with its own quorum on the shared Redis nodes.
  */
 record ClusterWideTenants(
         RedisNodeSet set,
@@ -29,8 +29,8 @@ record ClusterWideTenants(
         implements Tenants {
 
     /**
-     * Updates the users of all namespaces. Adds nothing to {@code errors}, because one namespace may reject its Secret
-     * forever, which must not show in the status of the shared set.
+     * Updates the Redis ACL users of all namespaces. Adds nothing to {@code errors}: the API server may reject one
+     * namespace's Secret forever, and that must not show in the status of a node set that all namespaces share.
      */
     @Override
     public NodeFiles updateUsers(ApplyErrors errors) {

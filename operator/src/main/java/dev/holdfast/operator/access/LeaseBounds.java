@@ -11,12 +11,13 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The lease bounds of the logical node sets on the cluster's Redis. A set's lease bound is the longest quarantine that
- * any of its locks has needed. A set without an entry is quarantined for the full {@code maxLeaseDuration}. So it is
- * always safe to lose entries, and never safe to revert to older ones.
+ * The lease bound of each namespace's logical node set on the cluster's Redis. A lease bound is an upper limit on the
+ * leases that can exist in that set, and so the time for which a restarted Redis node must stay in quarantine. A set
+ * without an entry is quarantined for the full {@code maxLeaseDuration}. So it is always safe to lose entries, and
+ * never safe to revert to older ones.
  *
  * @param bounds the lease bound of each logical set, by its uid
- * @param lastClockAdmissionAt when the operator last allowed an early admission that relied on wall clocks
+ * @param lastClockAdmissionAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
  */
 record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAdmissionAt) {
 
@@ -49,7 +50,8 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
     }
 
     /**
-     * Returns a copy with a bound of zero for each of these new sets, for which no lock file has been published yet.
+     * Returns a copy with a lease bound of zero for each of these new logical sets. No lock has been configured on them
+     * yet, so they can have no leases.
      */
     LeaseBounds withNewSets(List<String> uids) {
         Map<String, LeaseBound> changed = new HashMap<>(bounds);
@@ -58,8 +60,9 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
     }
 
     /**
-     * Returns a copy whose existing bounds are at least the needed durations. A set that needs the maximum quarantine
-     * loses its entry instead, so that it can get a lower bound again later.
+     * Returns a copy in which each existing lease bound is raised to the duration in {@code needed}, by set uid. If
+     * that reaches {@code maxLeaseDuration}, the entry is removed instead. That also means the full quarantine, but
+     * lets the set get a lower bound again later.
      */
     LeaseBounds raisedTo(Map<String, Duration> needed, Duration maxLeaseDuration) {
         Map<String, LeaseBound> changed = new HashMap<>(bounds);

@@ -18,11 +18,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the {@link LeaseBounds} in the nodes' Secret of the cluster's Redis, and reads them without a cache.
- * Thread-safe.
+ * Stores the {@link LeaseBounds} in the Secret that the pods of the cluster's Redis mount, and reads them without a
+ * cache. Thread-safe.
  *
- * <p>That Secret was chosen because an operator of compatibility format 3 or older, which would not raise the bounds,
- * replaces its data, and so erases them, before it publishes a lock file.
+ * <p>That Secret was chosen to make a rollback safe. An old operator (compatibility format 3 or older) does not raise
+ * the bounds when a lock gets a longer lease. But it first overwrites the data of this Secret, which erases the bounds.
  *
  * <p>A copy that was restored from a backup may be too low. So stored bounds are trusted only if the Secret still has
  * the same uid, no other field manager has written them, and no later version of them is known.
@@ -72,8 +72,9 @@ final class LeaseBoundsStore {
     }
 
     /**
-     * Returns the bounds as read by a request that started after this call. Concurrent callers share one request. Only
-     * {@link #update} checks the version, because other replicas rely on the stored bounds until they are removed.
+     * Returns the bounds as read by a request that started after this call. Concurrent callers share one request.
+     * Unlike {@link #update}, this method does not discard bounds of an outdated version, because other replicas rely
+     * on the stored bounds until they are removed.
      */
     LeaseBounds read(RedisNodeSet set) {
         long calledAt = System.nanoTime();
@@ -160,7 +161,10 @@ final class LeaseBoundsStore {
                 .get());
     }
 
-    /** Parses the bounds in the Secret. Returns none if they were copied, or written by another field manager. */
+    /**
+     * Parses the bounds in the Secret. Returns no bounds if they were copied from another Secret or written by another
+     * field manager, as in a restore from a backup, because they may then be too low.
+     */
     private static LeaseBounds parseIfTrusted(Secret secret) {
         List<String> managers = secret.getMetadata().getManagedFields().stream()
                 .filter(entry -> entry.getFieldsV1() != null

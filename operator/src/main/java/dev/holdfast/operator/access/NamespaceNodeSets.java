@@ -45,15 +45,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages the logical node sets that namespaces have on the cluster's Redis. Each logical set has a random uid and its
- * own Redis ACL user. The users in the nodes' Secret are the only record of these sets. Thread-safe. Calls may block on
- * the network.
+ * Manages the logical node sets on the cluster's Redis. A logical set is one namespace's share of those Redis nodes: a
+ * separate key space with its own random uid, quorum and ACL user. The ACL users in the Redis nodes' Secret are the
+ * only stored list of these sets. Thread-safe. Calls may block on the network.
  */
 public final class NamespaceNodeSets {
 
     /**
-     * How long a missing vote on a logical set may delay the replacement of Redis nodes. A namespace can destroy its
-     * own logical set, and that must not block replacements forever.
+     * How long a rolling update waits for a restarted Redis node to rejoin the quorum of one namespace's logical set. A
+     * namespace can corrupt its own keys, and that must not block the update forever.
      */
     private static final Duration MISSING_VOTE_TIMEOUT = Duration.ofMinutes(15);
 
@@ -87,7 +87,8 @@ public final class NamespaceNodeSets {
     /** Waits for the leases of deleted namespaces to expire, keyed by the uid of the logical set. */
     private final LeaseExpiryWait deletedNamespaceWaits;
     /**
-     * Since when a responding Redis node has had no vote on a logical set, in monotonic nanoseconds, by the set's uid.
+     * For each logical set's uid, since when a reachable Redis node has been excluded from that set's quorum. The
+     * values are monotonic nanoseconds.
      */
     private final Map<String, Long> voteMissingSinceNanos = new HashMap<>();
 
@@ -110,7 +111,7 @@ public final class NamespaceNodeSets {
     /**
      * A snapshot of the cluster's Redis at one inspection.
      *
-     * @param isAdmitted whether its nodes are admitted, so that namespaces can have logical sets on them
+     * @param isAdmitted whether the node set is bootstrapped, so that namespaces can have logical sets on them
      */
     private record RedisSnapshot(
             RedisNodeSet set, boolean isAdmitted, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
@@ -181,8 +182,8 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Raises the lease bound of a logical set, so that its quarantine covers the leases of a lock. Call it before the
-     * lock's Secret changes.
+     * Raises a namespace's lease bound if necessary, so that a restarted Redis node stays in quarantine until all
+     * leases of this lock have expired. Call it before writing the lock's configuration Secret.
      *
      * @param configurations the current and the desired version of that Secret
      * @throws io.fabric8.kubernetes.client.KubernetesClientException if the bound could not be read or raised, so that
@@ -246,8 +247,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Runs a change under the lock that serializes changes. The reconciliation gives up its permit while it waits for
-     * the lock. Otherwise the thread that holds the lock could get no permit back after its calls to Redis.
+     * Runs a change under the lock that serializes changes. The calling reconciliation gives up its concurrency permit
+     * while it waits for the lock. Otherwise waiting threads could use up all permits, and deadlock with the lock's
+     * holder, which needs one after each call to Redis.
      */
     private <T> T withChangeLock(Supplier<T> change) {
         yielding.withoutPermit(() -> {
@@ -262,8 +264,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Creates a logical set for each of these namespaces that has none, admits the Redis nodes to it, and returns the
-     * new users. A uid is stored only after that. If the operator exits in between, the uid is never used.
+     * Creates a logical node set for each of these namespaces that has none, and returns the new ACL users. The Redis
+     * nodes join the quorum of a new set at once, without a quarantine. The caller stores the set's uid only
+     * afterwards, so if the operator exits in between, that uid is never used.
      */
     private List<NodeUser> admitNewLogicalSets(RedisSnapshot redisSnapshot, List<String> namespaces) {
         List<String> without = namespaces.stream()
@@ -305,7 +308,8 @@ public final class NamespaceNodeSets {
                         change.apply(record.users()), withCurrentFunctions(record.functions())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
-        // The status may lag behind the admission, so also trust the previous snapshot of the same set.
+        // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the
+        // same set.
         boolean isAdmitted = NodeBootstrap.isBootstrapped(set)
                 || (before != null
                         && before.isAdmitted
@@ -410,8 +414,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Reads the votes on the logical sets, and merges them into the states of the Redis nodes. A node that lost its
-     * data counts as voting again only when it votes on all logical sets. Call this only after the nodes are admitted.
+     * Reads whether each Redis node counts toward the quorum ("votes") on each namespace's logical set, and merges that
+     * into the node states. A node that lost its data is reported as voting only when it votes on all those sets again.
+     * Call this only after the bootstrap.
      *
      * @param ready the nodes whose pods are Ready, and so have lost no data. If one has no vote on a namespace's set,
      *     that namespace is new or has removed the vote itself, which must not affect other namespaces
@@ -432,15 +437,15 @@ public final class NamespaceNodeSets {
         });
     }
 
-    /** Returns the uids of the logical sets on which some responding Redis node has no vote. */
+    /** Returns the uids of the namespaces' logical sets whose quorum excludes at least one reachable Redis node. */
     Set<String> setsWithMissingVotes() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         return redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
     }
 
     /**
-     * Returns a lookup of the callbacks that end a quarantine early, by the uid of a logical set or the node set
-     * itself.
+     * Returns a lookup of the policy that decides whether a Redis node may leave quarantine early. Its argument is the
+     * uid of a namespace's logical set, or of the node set itself.
      */
     Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);

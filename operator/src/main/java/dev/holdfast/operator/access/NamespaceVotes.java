@@ -11,10 +11,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The logical node sets on which each node of the cluster's Redis votes.
+ * For each node of the cluster's Redis, the namespaces' logical node sets on which it votes, that is, counts toward the
+ * quorum.
  *
- * @param setUidsByNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The list
- *     is empty before the nodes are admitted
+ * @param setUidsByNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The
+ *     list is empty before the node set is bootstrapped
  */
 record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
 
@@ -31,7 +32,7 @@ record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
         return !setUidsByNode.isEmpty() && setUidsByNode.stream().allMatch(Optional::isPresent);
     }
 
-    /** Returns those of these logical sets on which some responding Redis node has no vote. */
+    /** Returns those of these logical sets whose quorum excludes at least one reachable Redis node. */
     Set<String> setsWithMissingVotes(Collection<String> uids) {
         return uids.stream()
                 .filter(uid -> setUidsByNode.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
@@ -39,8 +40,8 @@ record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
     }
 
     /**
-     * Merges these votes into the states of the Redis nodes. A node counts as voting only if it votes on all awaited
-     * sets.
+     * Returns the states of the Redis nodes, adjusted for the namespaces' logical sets. A voting node is reported as
+     * quarantined if it does not vote yet on one of the sets that {@code awaited} requires.
      *
      * @param seen the states of the nodes on the cluster's own set
      * @param awaited returns the logical sets that a node must vote on, by the node's name

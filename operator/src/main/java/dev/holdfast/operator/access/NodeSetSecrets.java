@@ -56,7 +56,7 @@ final class NodeSetSecrets {
     private final EventRecorder events;
     private final Clock wallClock;
     private final Duration propagationTimeout;
-    /** The last written content of each set's nodes' Secret, by the set's uid. */
+    /** The files that were last written to the Secret of each node set's Redis nodes, by the set's uid. */
     private final Map<String, NodeFiles> lastFilesBySetUid = new ConcurrentHashMap<>();
     /** The uids of the sets in which a majority of Redis nodes has not yet accepted the latest users. */
     private final Set<String> setsWithUnsyncedUsers = ConcurrentHashMap.newKeySet();
@@ -89,9 +89,9 @@ final class NodeSetSecrets {
 
     /**
      * Reconciles the users and passwords of a node set. Updates the nodes' Secret, then the running Redis nodes, then
-     * the Secrets of the sidecars. The nodes' Secret is the authoritative record of all users.
+     * the Secrets of the sidecars. The nodes' Secret, which the Redis pods mount, is the source of truth for all users.
      *
-     * @param change edits the users and functions in that record
+     * @param change edits the ACL users and the Redis functions before they are written
      * @param errors collects the sidecar Secrets that the API server rejected
      */
     NodeFiles reconcileUsers(RedisNodeSet set, UnaryOperator<NodeFiles> change, ApplyErrors errors) {
@@ -181,9 +181,9 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Whether this nodes' Secret belongs to this instance of the set. False if it was left by a deleted set of the same
-     * name, or was restored from a backup together with its set. A restored copy must not share the passwords of its
-     * original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
+     * Whether the Redis nodes' Secret was written for this very node set. False if it was left by a deleted set of the
+     * same name, or was restored from a backup together with its set. A restored copy must not share the passwords of
+     * its original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
      */
     private static boolean belongsToSet(RedisNodeSet set, Secret record) {
         // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the
@@ -196,9 +196,10 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Whether the credentials Secret of a user without a password is older than that user, and so may hold the password
-     * of the set that it was copied from. Such a password is not reused. Only a set that has lost its nodes' Secret
-     * keeps the password that its sidecars have.
+     * Whether the password in the sidecars' Secret may come from another node set, for example through a restored
+     * backup, and so must not be reused. That applies to a Redis user that has no password yet, if the Secrets were
+     * copied or the set does not own this one. A set that has merely lost its nodes' Secret keeps the sidecars'
+     * password.
      */
     private static boolean hasInheritedPassword(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
         return login.user().passwordHashes().isEmpty()
@@ -257,8 +258,8 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Returns the login with its newest password, if that password has not reached the Secret yet. No pod has it either
-     * in that case, so its propagation time starts now.
+     * If an earlier reconciliation generated a password but could not write it to the Secret, returns a copy with that
+     * password. No pod can have it yet, so the wait for it to reach the pods starts now.
      */
     private SidecarPassword withUndeliveredPassword(RedisNodeSet set, SidecarPassword login, Instant now) {
         String password = undeliveredPasswords
@@ -359,7 +360,8 @@ final class NodeSetSecrets {
 
     /** Returns the CA bundles, as PEM, that sidecars may currently trust. */
     private List<String> trustedCaBundles(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
-        // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
+        // Ignore the per-namespace Secrets of the cluster's Redis, because anyone who can edit one could add their own
+        // CA.
         Stream<Secret> sidecarSecrets = logins.stream()
                 .filter(login ->
                         namespaceOf(login.user()).isEmpty() && !login.password().isEmpty())

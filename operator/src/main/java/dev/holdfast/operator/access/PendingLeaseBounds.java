@@ -21,13 +21,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Establishes a lease bound for namespaces that have none, for example after an upgrade. Their pods may have read any
- * earlier lock file, and a kubelet may still give an old file to a new pod. So a new bound stays pending until all
- * those pods are gone and their leases have expired.
+ * Establishes a lease bound, the upper limit on a namespace's leases, for namespaces that have none, for example after
+ * an upgrade. Their pods may use an earlier lock configuration with a longer lease, and a kubelet may still give such a
+ * file to a new pod. So a new bound stays pending until all those pods are gone and their leases have expired.
  */
 final class PendingLeaseBounds {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.PendingBounds");
 
     private final KubernetesClient client;
@@ -49,9 +49,9 @@ final class PendingLeaseBounds {
     }
 
     /**
-     * Returns the next lease bounds. Adds a pending bound for each set that has none, and confirms those whose wait is
-     * over. Also raises bounds to cover the existing lock files, and drops those of deleted sets. May block on the API
-     * server.
+     * Returns the updated lease bounds. A namespace without a bound gets a pending one, which takes effect once its
+     * older pods are gone and their leases have expired. Also raises bounds to cover the current lock configurations,
+     * and drops the bounds of deleted sets. May block on the API server.
      *
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */

@@ -12,7 +12,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/** The lock configuration files in these Secrets of one namespace. Other Secrets in the list are ignored. */
+/**
+ * The lock configuration files that sidecars mount, read from the Secrets of one namespace. Secrets in the list that
+ * contain no such file are ignored.
+ */
 record PublishedLockFiles(List<Secret> secrets) {
 
     /** Lists the operator's Secrets in a namespace from the API server. Blocks. */

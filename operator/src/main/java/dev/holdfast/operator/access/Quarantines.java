@@ -27,10 +27,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shortens the quarantine on each namespace's logical set to its lease bound: the longest lease that can exist there.
+ * Shortens the quarantine of a restarted Redis node, separately for each namespace on the cluster's Redis. The node
+ * must wait only for that namespace's lease bound: the longest lease that can exist there.
  *
- * <p>Mutual exclusion depends on two rules. A bound is raised before a lock file that needs it is published, and it is
- * read only after the Redis node has lost its data. In any doubt, the quarantine lasts for {@code maxLeaseDuration}.
+ * <p>Mutual exclusion depends on two rules. A bound is raised before sidecars get a lock configuration with a longer
+ * lease. And the bound for a quarantine is read only after the Redis node has lost its data. In any doubt, the
+ * quarantine lasts for {@code maxLeaseDuration}.
  *
  * <p>Thread-safe. Calls block on the API server.
  */
@@ -86,8 +88,9 @@ public final class Quarantines {
     }
 
     /**
-     * Whether the set's lease bound is too low for these files, so that {@link #raiseBound} must be called before they are
-     * published. If so, the increase is also queued, and the next such call of any thread includes it.
+     * Whether these lock configurations allow longer leases than the namespace's stored lease bound. If so, call
+     * {@link #raiseBound} before publishing them. The increase is also queued, so that the next {@link #raiseBound} of
+     * any thread writes it in the same batch.
      */
     boolean isBoundTooLow(RedisNodeSet set, String uid, PublishedLockFiles files) {
         Duration needed = files.requiredQuarantine(uid, maxLeaseDuration(set));
@@ -112,8 +115,8 @@ public final class Quarantines {
      * Synchronizes the highest known version of the lease bounds with its copy on the Redis nodes, which survives a
      * restart of the operator. Call it before {@link #reconcileBounds}.
      *
-     * @param doAllRespond whether all Redis nodes respond. If not, the versions are synchronized only once, because
-     *     waiting for a node would delay the start of a quarantine
+     * @param doAllRespond whether all Redis nodes respond. If not, the call does nothing once any earlier call has
+     *     succeeded, because waiting for an unresponsive node would delay the start of a quarantine
      */
     void syncBoundsVersion(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean doAllRespond) {
         if (doAllRespond || !hasSyncedVersion) {
@@ -145,8 +148,9 @@ public final class Quarantines {
     /**
      * Returns the callbacks with which the lock engine shortens the quarantine of one set.
      *
-     * @param uid the uid of a namespace's logical set, or of the node set itself. The latter has no locks, and only
-     *     shows when a Redis node votes for all namespaces
+     * @param uid the uid of a namespace's logical set, or of the node set itself. The node set itself has no locks. It
+     *     uses the longest quarantine of all namespaces, so that its status shows when a Redis node serves all of them
+     *     again
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
     EarlyAdmission earlyAdmissionFor(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
@@ -178,9 +182,10 @@ public final class Quarantines {
     }
 
     /**
-     * Reads the quarantine that one namespace needs: the maximum of its stored lease bound and its published lock
-     * files. The files count too, because an older operator that has lost its election may have published one. They are
-     * read before the bound, because the bound is raised before such a file is replaced.
+     * Returns the quarantine that one namespace needs: the greater of its stored lease bound and what its current lock
+     * configurations need. Those count too, because an older operator that has just lost its leadership may have
+     * written one without raising the bound. Read them before the bound: the bound is raised before a configuration is
+     * replaced, so this order cannot miss a lease.
      */
     private Duration readNamespaceBound(RedisNodeSet set, String uid, String namespace) {
         if (lastKnownBounds.effectiveBound(uid).isEmpty()) {
@@ -201,8 +206,8 @@ public final class Quarantines {
     }
 
     /**
-     * Whether the namespace has a paused lock on the cluster's Redis. Such a namespace keeps the full quarantine, which
-     * the operator needs to write the lock's pause marker again.
+     * Whether the namespace has a paused lock on the cluster's Redis. Its quarantine is not shortened, because the
+     * operator needs that time to write the lock's pause marker to a restarted Redis node again.
      */
     private boolean hasPausedLock(String namespace) {
         return client.resources(DistributedLock.class).inNamespace(namespace).list().getItems().stream()

@@ -20,8 +20,8 @@ final class RedisLoadMonitor implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
     /**
-     * For how many polls (two minutes) a connection shortage is still reported after it has ended. Closing connections
-     * ends it at once, so people and alerts would otherwise miss it.
+     * For how many polls (two minutes) a connection shortage is still reported after it has ended. Such a shortage ends
+     * as soon as connections are closed, so people and alerts would otherwise miss it.
      */
     private static final int CONNECTION_SHORTAGE_RETENTION_POLLS = 24;
 

@@ -12,7 +12,7 @@ import java.util.function.Predicate;
  * A shortage of memory or connections on the cluster's Redis, and the namespaces that it blocks.
  *
  * @param blockedNamespaces the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
- * @param blocksAllNamespaces whether the memory reserve for the other namespaces is used up too
+ * @param blocksAllNamespaces whether the memory that is set aside for namespaces within their quota is used up too
  */
 record ResourceShortage(CapacityCondition condition, List<String> blockedNamespaces, boolean blocksAllNamespaces) {
     static Optional<ResourceShortage> of(List<Load> loads, List<NodeUser> users) {

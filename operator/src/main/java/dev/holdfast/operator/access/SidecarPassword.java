@@ -32,7 +32,7 @@ record SidecarPassword(
         NodeUser user, Optional<Secret> secret, String password, String rotationRequest, Instant passwordSince) {
 
     private static final String ROTATION_REQUEST_ANNOTATION = "holdfast.dev/rotate-credentials";
-    /** The data key under which Secrets of compatibility format 0 stored the rotation request. */
+    /** The data key under which the earliest operator versions (compatibility format 0) stored the rotation request. */
     private static final String LEGACY_ROTATION_REQUEST_KEY = "rotation";
 
     private static final String PASSWORD_SINCE_ANNOTATION = "holdfast.dev/password-since";
@@ -72,8 +72,8 @@ record SidecarPassword(
     SidecarPassword advanceRotation(String requestedRotation, Instant now, Duration propagationTimeout) {
         List<String> hashes = user.passwordHashes();
         boolean isAccepted = !password.isEmpty() && (hashes.isEmpty() || hashes.contains(NodeUser.hash(password)));
-        // Postpone a rotation at the password limit, because it would evict a password that some sidecars may have just
-        // received.
+        // Postpone a rotation while the user has the maximum number of passwords, because it would remove a password
+        // that some sidecars may have just received.
         boolean isDue = !requestedRotation.isEmpty()
                 && !requestedRotation.equals(rotationRequest)
                 && hashes.size() < MAX_PASSWORDS;
@@ -95,7 +95,8 @@ record SidecarPassword(
 
     private SidecarPassword withNewPassword(String requestedRotation, Instant now) {
         String next = NodeFiles.newPassword();
-        // If the record of the users was lost, keep accepting the password in the Secret, which the sidecars still use.
+        // If the stored ACL users were lost, keep accepting the password in the sidecars' Secret, because they still
+        // use it.
         List<String> known = user.passwordHashes().isEmpty() && !password.isEmpty()
                 ? List.of(NodeUser.hash(password))
                 : user.passwordHashes();

@@ -16,8 +16,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The tenants of a node set that serves only its own namespace. All sidecars share one Redis user, and use the set
- * itself instead of a logical set.
+ * The tenants of a node set that serves only its own namespace. All sidecars share one Redis user and one key space.
  */
 record SingleNamespaceTenants(
         RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)

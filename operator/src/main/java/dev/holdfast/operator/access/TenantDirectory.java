@@ -8,8 +8,8 @@ import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 
 /**
- * Provides the {@link Tenants} of each node set: all namespaces for the cluster's Redis, and otherwise only the set's
- * own namespace. Thread-safe.
+ * Provides the {@link Tenants} of each node set, which are the namespaces that may use it: all namespaces for the
+ * cluster's Redis, and otherwise only the set's own namespace. Thread-safe.
  */
 public final class TenantDirectory implements Tenants.Directory {
 

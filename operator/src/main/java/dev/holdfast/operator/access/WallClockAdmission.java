@@ -16,12 +16,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides whether a majority of Redis nodes that has lost its data may leave quarantine early. Only wall clocks keep
- * the fencing tokens in order then. So the clocks must agree, and such an admission is allowed at most once per
+ * the fencing tokens in order then. So the clocks must agree, and this is allowed at most once per
  * {@code maxLeaseDuration}. Thread-safe.
  */
 final class WallClockAdmission {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
 
     private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(1);
@@ -40,8 +40,8 @@ final class WallClockAdmission {
     }
 
     /**
-     * Whether Redis nodes may be admitted early by relying on wall clocks. One decision is reused for all nodes and
-     * sets that had lost their data before it was made. Blocks on calls to Redis and the API server.
+     * Whether Redis nodes may leave quarantine early by relying on wall clocks. One decision is reused for all nodes
+     * and sets that had lost their data before it was made. Blocks on calls to Redis and the API server.
      *
      * @param minTimeSinceDataLoss the minimum time that has passed since the data loss
      * @param clockOffsets reads each node's wall clock minus the operator's
@@ -84,8 +84,9 @@ final class WallClockAdmission {
     }
 
     /**
-     * Stores the time of this admission, before any node is admitted, so that other replicas know of it. Returns false
-     * if the previous admission was too recent, or if the time could not be stored.
+     * Stores the current time as that of the last clock-based end of a quarantine. Call it before any Redis node leaves
+     * quarantine, so that other replicas know of it. Returns false if the previous one was less than
+     * {@code maxLeaseDuration} ago, or if the time could not be stored.
      */
     private boolean tryRecordAdmission(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();
