@@ -53,8 +53,9 @@ public record AdoptionPermission(
     }
 
     /**
-     * Returns a message with the kubectl command that grants this permission. The alternatives are unsafe: deleting the
-     * objects would lose passwords and votes, and setting the owner by hand would admit pods too early.
+     * Returns a message with the kubectl command that grants this permission. The message suggests no workaround,
+     * because both are unsafe. Deleting the objects would lose the passwords and the data of the Redis nodes. Setting
+     * the owner by hand would make the webhook accept the lock's pods too early.
      */
     String grantInstructions() {
         String create = "kubectl -n " + owner.getMetadata().getNamespace() + " create ";

@@ -79,7 +79,10 @@ public final class ApplyErrors {
         });
     }
 
-    /** Records a rejection that the API server returned to another controller, such as that of a StatefulSet's pod. */
+    /**
+     * Records a rejection that another controller received, for example when the StatefulSet controller could not
+     * create a pod.
+     */
     public void addRefusal(String kind, String serverMessage) {
         add(kind + " refused: " + serverMessage);
     }
@@ -128,7 +131,10 @@ public final class ApplyErrors {
         return String.join("; ", messages);
     }
 
-    /** Returns all messages, followed by the command that grants the adoption permission if that was missing. */
+    /**
+     * Returns all messages, joined into one line. If the operator lacked the RBAC permission to adopt an orphaned
+     * object, the kubectl command that grants it is appended.
+     */
     public String joinedMessages(Supplier<AdoptionPermission> right) {
         return lacksAdoptionPermission ? joinedMessages() + "; " + right.get().grantInstructions() : joinedMessages();
     }

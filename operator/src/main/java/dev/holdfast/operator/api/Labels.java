@@ -4,7 +4,7 @@ import io.fabric8.kubernetes.api.model.HasMetadata;
 import java.util.HashMap;
 import java.util.Map;
 
-/** The labels of all objects that the operator creates. */
+/** The labels that the operator puts on the Kubernetes objects that it creates. */
 public final class Labels {
 
     public static final String MANAGED_BY = "app.kubernetes.io/managed-by";

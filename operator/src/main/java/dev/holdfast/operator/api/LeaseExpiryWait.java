@@ -7,8 +7,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * Tracks, per key, whether all leases have expired that may have outlived their holders. No method blocks. The timers
- * exist only in memory, so another replica of the operator starts them again. Thread-safe for different keys.
+ * A timer per key that measures whether enough time has passed, since the last lock holder was gone, for its leases in
+ * Redis to expire. No method blocks. The timers exist only in memory, so another replica of the operator starts them
+ * again. Thread-safe for different keys.
  */
 public final class LeaseExpiryWait {
 
@@ -38,7 +39,7 @@ public final class LeaseExpiryWait {
     }
 
     /**
-     * Creates waits that restart after each outage of a cache.
+     * Creates an instance whose timers restart whenever an informer cache has been stale.
      *
      * @param cacheOutageCount counts the outages of the cache that shows the holders. A holder may have come and gone unseen
      *     during one

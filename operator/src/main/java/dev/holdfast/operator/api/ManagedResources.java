@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Manages all objects of one kind that a custom resource owns. Server-side apply creates and updates them, and
- * Kubernetes deletes them with their owner. An object that this version does not know is left unchanged: a newer
- * version may have created it, and its pods need it during an upgrade and after a rollback.
+ * Kubernetes deletes them with their owner. An object that this operator version would never create is left unchanged:
+ * a newer version may have created it, and pods of that version need it during an upgrade and after a rollback.
  *
  * <p>An {@linkplain Orphans orphan} with the name and the labels of a desired object is adopted. All these objects are
  * labelled to be excluded from backups.
@@ -128,8 +128,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     }
 
     /**
-     * Compares an object with its desired state. One that is too large to compare matches if neither it nor the desired
-     * state has changed since the last apply.
+     * Compares an object with its desired state. If the cached object was truncated for its size, its fields cannot be
+     * compared. It then matches if neither its resourceVersion nor the desired state has changed since the last apply.
      */
     @Override
     public Result<R> match(R found, R wanted, P owner, Context<P> context) {
@@ -172,8 +172,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
             if (Orphans.isOrphan(found)) {
                 // Add the owner here, because the SDK keeps the owners that a Secret already has.
                 whole.addOwnerReference(owner);
-                // The SDK skips the write if everything else matches, so write it here. If the data differs, leave the
-                // write to the SDK: the data must change atomically with the owner, because the owner admits pods.
+                // If only the owner changes, the SDK would skip the write, so write it here. If the data differs too,
+                // leave the write to the SDK, which changes both at once. That matters because the webhook accepts a
+                // lock's pods as soon as the lock owns its Secret.
                 if (present.getData().equals(((Secret) wanted).getData())) {
                     whole = context.getClient().resource(whole).update();
                 }
@@ -196,7 +197,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     /**
      * Prepares the adoption of an object. Takes over its managed fields if necessary, and pins the resourceVersion, so
-     * that the apply fails if somebody else has claimed the object since it was cached.
+     * that the apply fails if somebody else has changed the object since it was cached.
      */
     private void prepareAdoption(R found, R wanted, Context<P> context) {
         // The cache keeps only the operator's own managedFields entry, so an empty list means that it manages no field

@@ -100,8 +100,8 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /**
-     * Returns the id that is part of each of the set's Redis keys. For a set that clusters share, it is derived from
-     * the name, so that it is the same in each cluster and survives recreating the set.
+     * Returns the id that is part of each of the set's Redis keys. For a set that several Kubernetes clusters share, it
+     * is derived from the namespace and name, so that it is the same in each cluster and survives recreating the set.
      */
     public static String uid(RedisNodeSet nodeSet) {
         NodeSetNames names = of(nodeSet);
@@ -122,7 +122,7 @@ public record NodeSetNames(String setName, String namespace) {
         return Boolean.TRUE.equals(external.durable()) || (hasStorage && runsAll);
     }
 
-    /** Returns the entries of {@code external.nodeCount}, ordered by node index. */
+    /** Returns the entries of {@code external.nodes}, ordered by node index. */
     public static Map<String, NamedNode> namedNodes(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? Map.of() : external.nodes();

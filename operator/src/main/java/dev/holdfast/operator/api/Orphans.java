@@ -23,8 +23,8 @@ public final class Orphans {
     private Orphans() {}
 
     /**
-     * Whether an object has no owner. Trimming drops foreign owner references, but the result is still exact for cached
-     * objects, because the caches exclude objects that have only foreign owners.
+     * Whether an object has no owner. Response trimming removes references to owners other than Holdfast's. The result
+     * is still correct for cached objects, because an object that has only such owners is never cached.
      */
     public static boolean isOrphan(HasMetadata object) {
         return object.getMetadata().getOwnerReferences().isEmpty();
@@ -44,7 +44,8 @@ public final class Orphans {
 
     /**
      * Whether an orphan has all identifying labels of the desired object. Extra labels are ignored, because backup
-     * tools add their own. So is the label that excludes it from backups, which a restored object rarely has.
+     * tools add their own. The label that excludes an object from backups is ignored too, because a restored object
+     * rarely has it.
      */
     static boolean hasLabelsOf(HasMetadata orphan, HasMetadata wanted) {
         // For a StatefulSet, compare only the selector. Its labels include the set's podLabels, which may have changed
@@ -65,11 +66,11 @@ public final class Orphans {
      */
     static <R extends HasMetadata> R takeOverManagedFields(KubernetesClient client, R found, String manager) {
         Map<String, Object> fields = new HashMap<>();
-        // Claim at least one field, because the API server drops an empty managedFields entry.
+        // Take ownership of at least one field, because the API server drops an empty managedFields entry.
         fields.put("f:metadata", Map.of("f:labels", Map.of("f:" + Labels.MANAGED_BY, Map.of())));
         if (found instanceof EndpointSlice) {
-            // Claim these lists too. A slice without a holder is applied without them, and would otherwise keep the
-            // restored addresses.
+            // Take ownership of these lists too. While a lock has no holder, its EndpointSlice is applied without them,
+            // and would otherwise keep the restored addresses.
             fields.putAll(Map.of("f:endpoints", Map.of(), "f:ports", Map.of()));
         }
         var entry = object(

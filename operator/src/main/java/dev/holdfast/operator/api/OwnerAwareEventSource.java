@@ -9,9 +9,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * An informer event source that notifies the former owners of a deleted object. Trimming reports an object that loses
- * its owner as deleted. The SDK would look for the owner in that event, find none, and also leave the object in its
- * index. Thread-safe.
+ * An informer event source that notifies the former owners of a deleted object. Response trimming turns the removal of
+ * an object's owner reference into a delete event. The SDK would look for the owner in that event, find none, and also
+ * leave the object in its index. Thread-safe.
  *
  * @param <R> the objects' kind
  * @param <P> the kind of the resources that own them

@@ -59,7 +59,8 @@ public record SecretStore(
      * Reads a Secret from the API server, even if the operator did not create it. Empty if it is missing, or if the
      * operator may not read it.
      *
-     * @throws IllegalStateException on a server error. That is not a rejection, so it is not reported in any status
+     * @throws IllegalStateException on a server error. Unlike a rejected request, it is not reported in a resource's
+     *     status
      */
     public Optional<Secret> readAny(String namespace, String name, SecretView view) {
         try {
@@ -173,8 +174,8 @@ public record SecretStore(
     }
 
     /**
-     * Whether the Secret has an instance label that must be removed. Older versions gave every Secret this label, with
-     * the name of its set. A label with any other value was not set by the operator, and stays.
+     * Whether the Secret has a label {@code app.kubernetes.io/instance} that must be removed. Older versions gave every
+     * Secret this label, with the name of its set. A label with any other value was not set by the operator, and stays.
      */
     private static boolean hasObsoleteInstanceLabel(Secret found, Secret wanted) {
         Map<String, String> labels = wanted.getMetadata().getLabels();

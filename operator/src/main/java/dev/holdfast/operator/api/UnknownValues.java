@@ -116,9 +116,9 @@ public final class UnknownValues {
         }
 
         /**
-         * Records an unknown value for the resource that is being deserialized. Returns false, so that the error
-         * stands, outside of locks and node sets. A value in a status is not recorded, because the operator replaces
-         * it.
+         * Records an unknown value for the lock or node set that is being deserialized. For any other kind it returns
+         * false, so that Jackson throws its usual error. A value in the status is tolerated but not recorded, because
+         * the operator overwrites the status.
          */
         @SuppressWarnings("unchecked")
         private static boolean recordUnknownValue(DeserializationContext context, String value) {
