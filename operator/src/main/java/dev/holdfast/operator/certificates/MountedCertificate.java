@@ -48,7 +48,7 @@ public final class MountedCertificate extends ServingCertificate {
     /**
      * Creates an instance that reads nothing before {@link #start}.
      *
-     * @param directory contains {@code tls.crt} and {@code tls.parsePrivateKey}; it need not exist yet
+     * @param directory contains {@code tls.crt} and {@code tls.key}; it need not exist yet
      * @param dnsName the DNS name by which the API server calls the webhook
      * @param certificateListener receives each new certificate, on a thread that may block
      */

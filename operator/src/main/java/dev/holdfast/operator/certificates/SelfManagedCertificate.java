@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class SelfManagedCertificate extends ServingCertificate {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.certificates.WebhookCertificate");
 
     private static final String SECRET_NAME = "holdfast-webhook-certificate";
@@ -41,7 +41,8 @@ public final class SelfManagedCertificate extends ServingCertificate {
     /** Time between two routine checks, which also pick up a certificate that another replica has renewed. */
     private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
     /**
-     * Delay after the CA could not be published. It is short, because new pods get no sidecar until the CA is trusted.
+     * Retry delay after the CA could not be written into the MutatingWebhookConfiguration. It is short, because new
+     * pods get no sidecar until the CA is trusted.
      */
     private static final Duration PUBLISH_RETRY_DELAY = Duration.ofSeconds(5);
 

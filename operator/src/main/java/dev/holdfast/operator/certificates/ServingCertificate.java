@@ -15,7 +15,10 @@ public abstract sealed class ServingCertificate implements AutoCloseable
     private static final Logger log = LoggerFactory.getLogger(ServingCertificate.class);
     private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
-    /** Minimum time between two checks. It prevents a busy loop if another program reverts each repair. */
+    /**
+     * Minimum time between two checks. It prevents a busy loop if another program keeps overwriting the CA bundle that
+     * the operator writes.
+     */
     private static final Duration MIN_CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private final CountDownLatch closed = new CountDownLatch(1);
