@@ -87,7 +87,8 @@ final class ClientConnection extends LimitedConnection {
     }
 
     /**
-     * Whether the client has sent faster than this process reads, within this time. If so, a timeout is not its fault.
+     * Whether the client has recently sent data faster than this process read it. If so, a request timeout is the
+     * server's fault and not the client's.
      */
     boolean hadReadBacklogWithin(Duration time) {
         return lastFullReadNanos.isPresent() && System.nanoTime() - lastFullReadNanos.getAsLong() < time.toNanos();
@@ -126,8 +127,9 @@ final class ClientConnection extends LimitedConnection {
     }
 
     /**
-     * Frees this connection's buffered bytes. If they belong to a request, it is rejected, but the connection stays
-     * open for the rest of it. A client that is still writing would otherwise get a TCP reset instead of the response.
+     * Frees this connection's buffered bytes. If they are a request body, the request is rejected, but the connection
+     * stays open until the client has sent the rest. A client that is still writing would otherwise get a TCP reset
+     * instead of the response.
      */
     void freeBufferedBytes(int status, String message) {
         if (pendingExchange != null && pendingExchange.bufferedBytes() > 0) {

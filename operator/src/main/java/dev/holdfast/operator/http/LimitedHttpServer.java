@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection> {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.http.HttpPort");
 
     private static final Limits PROBE_SERVER_LIMITS = new Limits(128, 4L << 20, Duration.ofSeconds(5));
@@ -45,9 +45,9 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(5);
 
     /**
-     * A connection without progress for this long is weighted {@link #SLOW_CONNECTION_WEIGHT} times when one is chosen for
-     * eviction. Otherwise a few addresses with slow requests could each use less than the API server does with one
-     * large AdmissionReview.
+     * After this long without progress, a connection's usage is multiplied by {@link #SLOW_CONNECTION_WEIGHT} when the
+     * server chooses one to close. Otherwise a few slow clients could each use less memory than one large
+     * AdmissionReview, and the API server's connection would be closed instead of theirs.
      */
     private static final Duration SLOW_CONNECTION_THRESHOLD = Duration.ofSeconds(1);
 
