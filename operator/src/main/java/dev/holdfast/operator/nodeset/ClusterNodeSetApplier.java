@@ -41,8 +41,8 @@ final class ClusterNodeSetApplier {
 
     /**
      * The annotation with a hash of the last applied configuration. An unchanged configuration is not applied again, so
-     * that users can edit the set. After a partial apply, the hash also covers the names of the rejected fields, so
-     * that every operator version retries them.
+     * that users can edit the set. If some fields were rejected, their names are hashed too. The annotation then
+     * differs from the configuration's hash, so every operator version retries them.
      */
     private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";
 
@@ -61,7 +61,7 @@ final class ClusterNodeSetApplier {
 
     private static final int MAX_REASON_CHARS = 400;
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.nodeset.ClusterNodeSet");
 
     private final KubernetesClient client;
@@ -95,8 +95,8 @@ final class ClusterNodeSetApplier {
      * @param spec the fields that differ from the defaults; the API server validates them
      */
     ClusterNodeSetApplier(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
-        // Disable retries. The client would retry each SCHEMA_MISMATCH_MESSAGE for many seconds, and the caller retries
-        // anyway.
+        // Disable retries. The client would retry a schema mismatch for many seconds, because its status code is 500,
+        // and the caller retries anyway.
         this.client = client.newClient(
                         new RequestConfigBuilder(client.getConfiguration().getRequestConfig())
                                 .withRequestRetryBackoffLimit(0)

@@ -51,8 +51,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The controller for RedisNodeSets. It runs the Redis nodes of each set, and reports in the status which of them vote.
- * The steps are in {@link NodeSetReconciliation}.
+ * The controller for RedisNodeSets. It runs the Redis nodes of each set, and reports in the status which of them count
+ * toward the quorum. The steps are in {@link NodeSetReconciliation}.
  */
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
@@ -99,7 +99,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /**
      * Creates the reconciler, which serves all node sets and is called from many threads.
      *
-     * @param tenantDirectoryFactory creates the lookup of each set's tenants; called once, when the caches exist
+     * @param tenantDirectoryFactory creates the lookup of the namespaces that may use each set; called once, when the
+     *     caches exist
      * @param wallClock for status timestamps, and for timing the propagation of changed Secrets to pods
      */
     public NodeSetReconciler(

@@ -61,8 +61,8 @@ import java.util.stream.Collectors;
  * <ul>
  *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise a pod that is replaced in
  *       between would appear to vote.
- *   <li>Keys that {@code keepFor} retains are copied to a restarted node before its quarantine ends early and before
- *       its pod becomes Ready, because the next node may be evicted from then on.
+ *   <li>Keys that stay locked after their release ({@code keepFor}) are copied to a restarted node first. Only then may
+ *       its quarantine end early and its pod become Ready, because that allows the next node to be evicted.
  *   <li>Quarantine monitoring starts before any pod is changed, because a quarantine is timed from when it is first
  *       observed.
  * </ul>
@@ -73,8 +73,8 @@ final class NodeSetReconciliation {
     private static final Duration COLOCATED_POLL_INTERVAL = Duration.ofSeconds(10);
     private static final Duration DEGRADED_POLL_INTERVAL = Duration.ofSeconds(3);
     /**
-     * The poll interval during the bootstrap, and while the cluster-wide node set has no quorum. No event signals that a new
-     * Redis node is running, because its pod becomes Ready only once it votes.
+     * The poll interval during the bootstrap, and while the cluster-wide node set has no quorum. No event signals that
+     * a new Redis node is running, because its pod becomes Ready only once the node counts toward the quorum.
      */
     private static final Duration STARTUP_POLL_INTERVAL = Duration.ofSeconds(1);
 
@@ -118,7 +118,7 @@ final class NodeSetReconciliation {
         return pollInterval(status);
     }
 
-    /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code progressOfExternalSet}. */
+    /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code spec.external}. */
     private NodeSetStatusBuilder reconcileManagedNodes() {
         Optional<NodeFiles> updated = errors.applyRequired("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
@@ -158,8 +158,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Reconciles a set with {@code progressOfExternalSet}: inspects its Redis nodes and, in a multi-cluster set, runs this cluster's
-     * node.
+     * Reconciles a set with {@code spec.external}: inspects its Redis nodes and, in a multi-cluster set, runs this
+     * cluster's node.
      */
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
         ExternalCredentialsSecret login = ExternalCredentialsSecret.of(set, secrets);
@@ -215,8 +215,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Inspects the Redis nodes. A node counts as voting only if it votes on the set itself and on every tenant's
-     * logical set.
+     * Inspects the Redis nodes. A node is reported as voting only if it counts toward the quorum of the node set
+     * itself, and of every namespace's logical set on it.
      */
     private InspectionResult inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
         Set<String> ready = statefulSets.stream()
@@ -247,8 +247,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Copies the keys that {@code keepFor} still blocks to Redis nodes that have restarted. Returns whether all nodes
-     * have them.
+     * Copies the keys that stay locked after their release ({@code keepFor}) to Redis nodes that have restarted.
+     * Returns whether all nodes have them.
      */
     private boolean copyKeptKeys(List<Node> nodes, Credentials credentials) {
         if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
@@ -266,8 +266,9 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Takes over the quarantine timers that this replica started as a standby. If a node still lacks keys that
-     * {@code keepFor} retains, the timers restart instead, which leaves time to retry the copy.
+     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeptKeys} has not
+     * succeeded on all nodes, the timers restart instead, which leaves time to retry the copy before the quarantine
+     * ends.
      */
     private void takeOverStandbyWatch(boolean haveKeptKeys) {
         if (haveKeptKeys) {
@@ -278,8 +279,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Monitors the quarantines of the set and its logical sets. Returns when the last of them is expected to regain its
-     * quorum.
+     * Starts or continues the background monitoring of quarantined Redis nodes. Returns the time at which the node set
+     * and all namespaces on it are expected to have a quorum again, or empty if none is waiting.
      */
     private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
         Set<String> uids = new HashSet<>(tenants.logicalSetsMissingVotes());
@@ -310,8 +311,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Evicts one Redis pod that shares its Kubernetes node, if that is safe. The PodDisruptionBudget is checked first,
-     * because a rejected eviction would still count as a move.
+     * Evicts one Redis pod that shares its Kubernetes node with another, if that is safe. The PodDisruptionBudget is
+     * checked first, because even a rejected eviction would count toward the limit in the move history.
      */
     private Optional<SpreadCondition> spreadPods(
             PlacementAnalysis placement,

@@ -39,8 +39,8 @@ public sealed interface NodeSetResolution {
     record Waiting(String reason, String message) implements NodeSetResolution {
 
         /**
-         * The condition reason while pods still use the lock's previous node set. Another operator replica reads it
-         * from the status, so no other reason may replace it.
+         * The condition reason while pods still use the lock's previous node set. It must not be overwritten with
+         * another reason meanwhile, because other operator replicas learn of this state from the status.
          */
         public static final String NODE_SET_REPLACED = "NodeSetReplaced";
     }

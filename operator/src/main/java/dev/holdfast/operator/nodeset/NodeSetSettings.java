@@ -17,8 +17,8 @@ import java.util.stream.Stream;
  * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
  * @param clusterNodeSet the spec of the cluster-wide node set; empty if it is disabled
  * @param clusterName this cluster's name in multi-cluster node sets; empty if it has none
- * @param trustsWallClocks whether the cluster-wide node set may rely on wall clocks to vote again early after losing a
- *     majority
+ * @param trustsWallClocks whether the cluster-wide node set may rely on wall clocks to end a quarantine early after a
+ *     majority of its Redis nodes has lost its data
  * @param sidecarImage the sidecar image that is injected into new pods
  * @param operatorCidrs the source addresses of an operator on the host's network; empty for one on the pod network
  */

@@ -140,7 +140,8 @@ final class NodeSetStatusBuilder {
                         allVote(),
                         missing.misconfigurationReason(failureCauses).orElse(strength),
                         votes)
-                // The legacy name of AllNodesVoting, from format 0. Scripts wait for it, and know only two reasons.
+                // FullStrength is the former name of AllNodesVoting. It is still written because users' scripts wait
+                // for it, and it keeps its two original reasons.
                 .set("FullStrength", allVote(), strength, votes);
         if (applyErrorMessage.isEmpty()) {
             replacement.ifPresent(it -> setUpToDateCondition(it, conditions));
@@ -177,8 +178,8 @@ final class NodeSetStatusBuilder {
     }
 
     /**
-     * Appends the credentials Secret's error to a message, unless it is already there. Nodes that need no password vote
-     * despite such an error, so it could otherwise go unreported.
+     * Appends the credentials Secret's error to a message, unless it is already there. Redis nodes that need no
+     * password work despite such an error, so it could otherwise go unreported.
      */
     private String appendSecretError(String message) {
         return credentialsSecretError

@@ -9,7 +9,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The Redis nodes of a set that do not vote. Describes them for the set's status conditions. */
+/**
+ * The Redis nodes of a set that do not count toward its quorum, because they are quarantined or unreachable. Describes
+ * them for the set's status conditions.
+ */
 record NonVotingNodes(List<Node> nodes) {
 
     /** The condition reason for each kind of misconfiguration, in order of precedence. */

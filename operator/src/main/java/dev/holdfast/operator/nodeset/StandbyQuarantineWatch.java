@@ -40,7 +40,8 @@ final class StandbyQuarantineWatch {
     }
 
     /**
-     * Monitors the quarantines of the set and its logical sets, wherever a Redis node does not vote. Blocks on Redis.
+     * Starts timing the quarantine of each reachable Redis node that is excluded from a quorum, either that of the node
+     * set itself or that of a namespace's logical set. Blocks on Redis.
      */
     void watch(RedisNodeSet set, Secret nodesSecret) {
         Credentials credentials = NodeFiles.credentials(nodesSecret);
@@ -64,7 +65,10 @@ final class StandbyQuarantineWatch {
         }
     }
 
-    /** Returns an early admission policy whose results complete only after this replica has become the leader. */
+    /**
+     * Returns a policy for ending a quarantine early. It postpones each decision until this replica has become the
+     * leader, and then delegates to the leader's policy.
+     */
     private EarlyAdmission deferUntilLeader(String uid) {
         CompletableFuture<EarlyAdmission> early =
                 leaderAdmissionPolicies.thenApply(all -> all.apply(uid).orElseThrow());

@@ -42,15 +42,17 @@ public interface Tenants {
     boolean spansAllNamespaces();
 
     /**
-     * Returns the node states, adjusted so that a node counts as voting only if it also votes on the tenants' logical
-     * sets. Call it only after the bootstrap.
+     * Returns the node states, adjusted so that a Redis node is reported as voting only if it also counts toward the
+     * quorum of each namespace's logical node set. Call it only after the bootstrap.
      *
      * @param nodeStates the state of the nodes on the set itself
      * @param ready the nodes whose pods are Ready
      */
     List<Node> mergeLogicalSetVotes(List<Node> nodeStates, Set<String> ready);
 
-    /** Returns the UIDs of the tenants' logical sets on which a reachable Redis node does not vote. */
+    /**
+     * Returns the UIDs of the namespaces' logical node sets whose quorum excludes at least one reachable Redis node.
+     */
     Set<String> logicalSetsMissingVotes();
 
     /** Returns the policies that may end a quarantine early, by the UID of a logical set or of the set itself. */
@@ -61,19 +63,22 @@ public interface Tenants {
     /** Records when each logical set that lacks a quorum is expected to regain it. */
     default void recordExpectedQuorumTimes(Map<String, Instant> byUid) {}
 
-    /** Returns whether the Redis nodes are sized for their tenants, or empty if that is not checked for this set. */
+    /**
+     * Returns the condition that says whether the Redis nodes have enough memory and connections, or empty if that is
+     * not checked for this set.
+     */
     Optional<CapacityCondition> capacityCondition();
 
     /** Returns a status message that describes the locks that use the set, or an empty string if there are none. */
     String usageMessage();
 
     /**
-     * Returns false while a tenant is being removed. No event signals the progress of that, so the reconciler polls
-     * more often.
+     * Returns false while the Redis user and keys of a deleted namespace are still to be removed. No event signals the
+     * progress of that, so the reconciler polls more often meanwhile.
      */
     boolean hasNoPendingRemovals();
 
-    /** Looks up the tenants of any node set. Thread-safe. */
+    /** Looks up the namespaces that may use a node set. Thread-safe. */
     interface Directory {
         Tenants of(RedisNodeSet set);
     }

@@ -1,6 +1,7 @@
 /**
- * The RedisNodeSet controller, which creates, bootstraps, inspects, spreads and replaces Redis pods. Start with
- * {@code NodeSetReconciliation}. {@code Tenants} abstracts the namespaces that may use a node set.
+ * The RedisNodeSet controller, which creates, bootstraps, inspects and replaces Redis pods, and spreads them across
+ * Kubernetes nodes. Start with {@code NodeSetReconciliation}. {@code Tenants} abstracts the namespaces that may use a
+ * node set.
  */
 @NullMarked
 package dev.holdfast.operator.nodeset;
