@@ -27,8 +27,8 @@ public record ClusterAgreement(String reason, String message) {
     static final String REPLACES_ANNOTATION = "holdfast.dev/replaces-cluster";
 
     /**
-     * The age up to which a cluster's report counts as current. Operators report every few seconds, so this leaves time
-     * for an operator restart.
+     * The age up to which another cluster's status report in Redis counts as current. Operators write one every few
+     * seconds, so this leaves time for an operator restart.
      */
     static final Duration MAX_REPORT_AGE = Duration.ofMinutes(1);
 
@@ -47,7 +47,8 @@ public record ClusterAgreement(String reason, String message) {
             List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NOT_REACHED);
 
     /**
-     * How far the server IDs in a report may lag behind the report, which lists those of the previous polling round.
+     * How much older than a cluster's report the Redis server IDs in it may be. An operator reports the IDs that it saw
+     * in its previous polling round.
      */
     private static final Duration MAX_REPORT_LAG = Duration.ofSeconds(10);
 
@@ -65,7 +66,7 @@ public record ClusterAgreement(String reason, String message) {
 
     /**
      * Returns the condition for a cluster whose name is empty or is not listed in the node set's
-     * {@code external.sharingClusters}.
+     * {@code external.clusters}.
      */
     public static ClusterAgreement clusterNameMissing(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""

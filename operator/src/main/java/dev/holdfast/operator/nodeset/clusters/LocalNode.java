@@ -72,8 +72,8 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     }
 
     /**
-     * Builds the node's Service. It routes to the pod even before the pod is Ready, because the node votes only after
-     * all clusters have reached it.
+     * Builds the node's Service. It routes to the pod even before the pod is Ready, because the pod becomes Ready only
+     * after all clusters have reached the node.
      */
     Service service() {
         Service service = resources("").service(nodeIndex);

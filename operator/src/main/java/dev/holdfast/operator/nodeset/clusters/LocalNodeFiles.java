@@ -27,8 +27,8 @@ import java.util.stream.Stream;
 final class LocalNodeFiles {
 
     /**
-     * Key in the credentials Secret for an additional password. The Redis node accepts it, but no client logs in with
-     * it.
+     * Key in the credentials Secret for an additional password. The Redis node accepts it too, but no client of this
+     * cluster logs in with it.
      */
     private static final String SECOND_PASSWORD_KEY = "second-password";
 

@@ -95,10 +95,10 @@ final class LocalNodeRestart {
     }
 
     /**
-     * Whether the local node can be restarted without the restart lock. That is the case if it is quarantined, is not
-     * running, or no longer matches the credentials. In the last case it needs its new files first, because the lock
-     * cannot be acquired on such nodes. A running node that is merely unreachable from this operator may still vote for
-     * other clusters.
+     * Whether this cluster's Redis node can be restarted without the cross-cluster restart lock. That is the case if it
+     * is quarantined or not running. It is also the case if it runs with outdated credentials, because the lock cannot
+     * be acquired on such nodes until they restart. A running node that this operator merely cannot reach needs the
+     * lock, because it may still serve other clusters.
      */
     static boolean canRestartWithoutLock(Node own, Pod pod) {
         String reason = Objects.requireNonNullElse(own.reason(), "");
@@ -125,7 +125,7 @@ final class LocalNodeRestart {
     }
 
     /**
-     * Acquires the cross-cluster restart lock, and checks again that all nodes vote.
+     * Acquires the cross-cluster restart lock, and checks again that all Redis nodes count toward the quorum.
      *
      * @return what the restart must wait for, or empty if the node may be stopped now
      */

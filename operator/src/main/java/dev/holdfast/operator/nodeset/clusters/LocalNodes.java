@@ -127,8 +127,8 @@ public final class LocalNodes {
     }
 
     /**
-     * Sets the readiness of the local node's pod from its voting state, and replaces the pod if its template is
-     * outdated and that is safe now.
+     * Makes the pod of this cluster's Redis node Ready or not, depending on whether the node counts toward the quorum.
+     * Also replaces the pod if its template is outdated and that is safe now.
      */
     public ReplacementPlan restartIfOutdated(
             AppliedNode appliedNode, NodeClient.Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {

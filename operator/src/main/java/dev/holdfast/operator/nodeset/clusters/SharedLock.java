@@ -51,7 +51,7 @@ public record SharedLock(
         return contenders.flatMap(LockContenders::lease);
     }
 
-    /** Returns the other clusters that pause the lock, in the order in which the node set lists them. */
+    /** Returns the other clusters that have paused the lock, in the order in which the node set lists them. */
     public List<String> otherPausingClusters() {
         return sharing.others().stream().filter(pausingClusters::contains).toList();
     }

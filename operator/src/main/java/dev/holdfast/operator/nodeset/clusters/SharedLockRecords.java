@@ -10,8 +10,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Records which lock names have been shared between clusters. Each record is an empty Secret without an owner
- * reference, so that it survives the deletion of the node set. Calls block on the API server. Thread-safe.
+ * Remembers which lock names have been shared between Kubernetes clusters. Each name is recorded as an empty Secret
+ * without an owner reference, so that it survives the deletion of the node set. Calls block on the API server.
+ * Thread-safe.
  */
 public record SharedLockRecords(KubernetesClient client) {
     public static String secretName(String lock) {

@@ -50,8 +50,9 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile boolean stopped;
 
     /**
-     * This cluster's notes that were stored on a quorum before {@link #otherClusterReports} was read. If two clusters both wait
-     * until their note is in this map, at least one of them sees the other's note.
+     * This cluster's note on each lock, by lock name. A note is a short text about a lock for the other clusters. It
+     * appears here only if a quorum of Redis nodes had stored it before {@link #otherClusterReports} was read. So if
+     * two clusters both wait until their note is in this map, at least one of them sees the other's note.
      */
     private volatile Map<String, String> publishedNotes = Map.of();
 
@@ -121,11 +122,13 @@ final class SharedSetWatch implements AutoCloseable {
 
     private void run() {
         try {
-            // The first round only reads, so the second one follows without a delay.
+            // The first polling round only reads, so the second one, which writes this cluster's report, follows
+            // without a delay.
             dependencies.set.get().ifPresent(this::pollAndReportErrors);
             for (var set = dependencies.set.get(); set.isPresent() && !stopped; set = dependencies.set.get()) {
                 pollAndReportErrors(set.get());
-                // Poll faster while a note is not yet published, because a new lock waits for that.
+                // Poll faster until this cluster's notes on its locks are visible to the other clusters, because a new
+                // lock cannot be used before that.
                 Thread.sleep(
                         publishedNotes.keySet().containsAll(writtenNotes.keySet())
                                 ? POLL_INTERVAL
@@ -222,8 +225,9 @@ final class SharedSetWatch implements AutoCloseable {
     }
 
     /**
-     * Keeps a lock engine open while this cluster owns its name, and reopens it if the credentials change. Call it only
-     * after writing the report, so that the other clusters know this cluster's locks before the node set starts.
+     * Opens a Redlock engine once the Redis nodes have registered this cluster under its name. Closes it if another
+     * cluster has that name, and reopens it if the credentials change. Call it only after writing the report, so that
+     * the other clusters know this cluster's locks before the node set starts.
      */
     private void ensureEngineOpen(NodeSet set, NodeClient.Credentials login, Name name) {
         if (name instanceof Name.Taken || (openEngine != null && !openEngine.credentials.equals(login))) {

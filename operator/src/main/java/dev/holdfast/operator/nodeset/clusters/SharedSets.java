@@ -56,12 +56,15 @@ public final class SharedSets implements AutoCloseable {
         Set<String> lockNamesOn(RedisNodeSet set);
 
         /**
-         * Returns the note to publish to the other clusters for each lock in the set's namespace, by lock name. A note
-         * must not contain spaces.
+         * Returns a note for each lock in the set's namespace, by lock name. A note is a short text that describes the
+         * lock to the other clusters. A note must not contain spaces.
          */
         Map<String, String> notesToPublish(RedisNodeSet set);
 
-        /** Returns the names of the locks that use the shared node set according to these notes. */
+        /**
+         * Given one cluster's published descriptions of its locks, by lock name, returns the names of those that use
+         * the shared node set.
+         */
         Set<String> sharedLockNames(Map<String, String> notes);
 
         /** Called when the result of {@link #findLock} for this lock has changed. */
@@ -126,7 +129,7 @@ public final class SharedSets implements AutoCloseable {
 
     /**
      * Returns the {@code ClustersAgree} condition. Empty if the set is not shared between clusters, or if this cluster
-     * is only a witness, which neither writes reports nor runs a lock engine.
+     * is only a witness, which hosts one of the Redis nodes but none of the locks.
      */
     public Optional<ClusterAgreement> agreement(RedisNodeSet set) {
         if (NodeSetNames.sharingClusters(set).isEmpty() || NodeSetNames.isWitness(set, clusterName)) {
@@ -146,16 +149,16 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Returns the notes that other clusters have published on a lock of this name. In this cluster, the lock may use a
-     * different node set.
+     * Returns the descriptions (notes) that other clusters have published in Redis for their lock of this name. In this
+     * cluster, the lock may use a different node set.
      */
     public Stream<String> otherClusterNotes(RedisNodeSet set, String lock) {
         return watchOf(set).stream().flatMap(watch -> watch.otherClusterNotes(lock));
     }
 
     /**
-     * Returns this cluster's note on a lock, provided that it was visible to the other clusters before their
-     * {@link #otherClusterNotes} were read.
+     * Returns the description (note) that this cluster has published for a lock. Empty unless the other clusters could
+     * already see it when {@link #otherClusterNotes} was last read from Redis.
      */
     public Optional<String> publishedNote(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.publishedNote(lock));
