@@ -19,10 +19,11 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Performs the one-time bootstrap of a new node set, which lets all its Redis nodes vote without a quarantine.
+ * Performs the one-time bootstrap of a new node set, which lets all its Redis nodes count toward the quorum ("vote") at
+ * once, without a quarantine.
  *
  * <p>Skipping the quarantine is safe only if no sidecar can have used the nodes. The operator therefore first records
- * in the status that the bootstrap has begun, then admits the nodes, and only then publishes their addresses to
+ * in the status that the bootstrap has begun, then lets the nodes vote, and only then publishes their addresses to
  * sidecars. If it finds that an earlier process began the bootstrap, it does not repeat it, and each node votes after
  * its quarantine.
  */
@@ -85,7 +86,7 @@ public final class NodeBootstrap {
 
     /**
      * Returns the progress of an external node set, which skips the bootstrap. Its nodes may have been used before, so
-     * they vote only after a quarantine.
+     * they count toward the quorum only after a quarantine.
      */
     public static Progress progressOfExternalSet(RedisNodeSet set) {
         return Progress.fromStatus(set)
@@ -135,8 +136,8 @@ public final class NodeBootstrap {
 
         public static final String CONDITION_TYPE = "Bootstrapped";
         /**
-         * The name of the {@code Bootstrapped} condition in format 0. It is still written, because an operator of that
-         * version reads it after a rollback.
+         * The name that the {@code Bootstrapped} condition had in the earliest operator versions (compatibility format
+         * 0). It is still written, because an operator of that version reads it after a rollback.
          */
         public static final String LEGACY_CONDITION_TYPE = "Admitted";
 
@@ -154,8 +155,8 @@ public final class NodeBootstrap {
         }
 
         /**
-         * Returns the in-progress state, which is recorded before the first node votes. From then on, no other process
-         * may treat the nodes as new.
+         * Returns the in-progress state, which is recorded before the first Redis node joins the quorum. From then on,
+         * no other process may treat the nodes as new.
          */
         public static Progress inProgress() {
             return new Progress(false, REASON_BOOTSTRAPPING, "all Redis nodes are ready and will vote soon");
@@ -166,7 +167,8 @@ public final class NodeBootstrap {
         }
 
         /**
-         * Returns the final state of a bootstrap that was skipped or failed. Each node then votes after its quarantine.
+         * Returns the final state of a bootstrap that was skipped or failed. Each Redis node then joins the quorum
+         * after its quarantine.
          */
         static Progress skipped(String message) {
             return new Progress(true, REASON_LEFT_TO_SIDECARS, message);
@@ -187,7 +189,8 @@ public final class NodeBootstrap {
                     .flatMap(type -> Conditions.find(set.getStatus().conditions(), type).stream())
                     .map(Progress::fromCondition)
                     .toList();
-            // After a rollback, only one of the two conditions is up to date, so use the one with the most progress.
+            // After a rollback, only one of the conditions Bootstrapped and Admitted (its former name) is up to date,
+            // so use the one that shows more progress.
             return Stream.<Predicate<Progress>>of(Progress::isComplete, Progress::isInProgress, _ -> true)
                     .flatMap(stage -> records.stream().filter(stage))
                     .findFirst()

@@ -88,7 +88,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
     }
 
     /**
-     * Whether any of these nodes has a terminating pod. Such a pod may still respond, but is about to lose its vote.
+     * Whether any of these nodes has a terminating pod. Such a pod may still respond, but is about to drop out of the
+     * quorum.
      */
     @Override
     public boolean hasTerminatingPod(List<StatefulSet> nodes) {
@@ -103,8 +104,9 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
     }
 
     /**
-     * Sets each Redis pod's readiness gate to whether the node votes, because the PodDisruptionBudget counts Ready
-     * pods. Unreachable nodes are left unchanged, because they may be unreachable only from the operator.
+     * Sets each Redis pod's readiness gate to whether the node counts toward the quorum, because the
+     * PodDisruptionBudget counts Ready pods. Unreachable nodes are left unchanged, because they may be unreachable only
+     * from the operator.
      *
      * @param statefulSets the set's StatefulSets, read before the nodes were inspected
      */
@@ -116,7 +118,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                     && ReplacementPlan.NodeUpdateState.of(set, ReplacementPlan.VoteState.NOT_VOTING)
                             .isOutdated()) {
                 // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
-                // passwords. Mark it as not voting, or its replacement would wait for the other nodes to vote.
+                // passwords. Make it not Ready. Otherwise it would be replaced only once the other nodes have joined
+                // the quorum.
                 setReadinessGate(set, false);
             }
             State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
@@ -273,7 +276,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                                     .orElse("");
         }
 
-        /** Whether a Redis node votes, as far as the operator can tell. */
+        /** Whether a Redis node counts toward the quorum, as far as the operator can tell. */
         public enum VoteState {
             VOTING,
             /**

@@ -50,8 +50,9 @@ public record NodeVolumes(KubernetesClient client) {
     }
 
     /**
-     * Checks that a new StatefulSet would not mount a claim from a backup or an earlier node set, since it mounts any
-     * claim with the matching name. A claim that a user has prepared lacks the operator's labels, and is accepted.
+     * Checks that a new StatefulSet would not mount a PersistentVolumeClaim from a backup or an earlier node set. A
+     * StatefulSet reuses any existing claim with the matching name, and a Redis node with old data could grant a lock
+     * twice. A claim that a user has prepared lacks the operator's labels, and is accepted.
      *
      * @param node a StatefulSet that does not exist yet, or has no owner
      * @throws IllegalArgumentException if the node would get the volume of another set

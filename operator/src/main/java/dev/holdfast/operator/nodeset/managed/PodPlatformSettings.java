@@ -51,9 +51,9 @@ final class PodPlatformSettings {
     }
 
     /**
-     * Whether {@code known} is this node's existing StatefulSet, lacks the platform settings, and needs no other
-     * restart. A cached object that is marked as incomplete cannot be compared, because any part of its template may be
-     * missing.
+     * Whether {@code known} is this Redis node's existing StatefulSet, lacks the Linux and service mesh settings, and
+     * has no other change that would restart its pod. False if the cached object was truncated for its size, because
+     * any part of its template may then be missing.
      */
     private static boolean isUnchangedLegacyNode(StatefulSet known, StatefulSet wanted) {
         return known.getMetadata().getName().equals(wanted.getMetadata().getName())
