@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the recent evictions that were made to spread a set's Redis nodes. The scheduler may put a pod back where it
- * was, and each move costs a vote for a while, so moves use exponential backoff and are limited in number.
+ * was, and each move takes a Redis node out of the quorum for a while, so moves use exponential backoff and are limited
+ * in number.
  *
  * @param count the number of moves since the placement was last stable
  * @param lastMoveAt when the last move began
@@ -27,8 +28,8 @@ record MoveHistory(int count, Instant lastMoveAt) {
     private static final int MAX_BACKOFF_DOUBLINGS = 5;
     private static final Duration RETENTION_PERIOD = Duration.ofHours(1);
     /**
-     * The move limit is the number of Redis nodes plus this value. Spreading n nodes takes at most n - 1 moves, so at
-     * least three moves may fail.
+     * The number of Redis nodes plus this value is the maximum number of evictions to spread them. Spreading n nodes
+     * takes at most n - 1 evictions, so the limit tolerates at least three that do not help.
      */
     private static final int EXTRA_MOVES_ALLOWED = 2;
 
@@ -64,8 +65,8 @@ record MoveHistory(int count, Instant lastMoveAt) {
     }
 
     /**
-     * Whether the last move is old enough to reset the history of a set that needs no move. It is not reset at once,
-     * because another controller may co-locate the pods again.
+     * Whether the last eviction is so long ago that this history can be reset. It is not reset as soon as the pods are
+     * spread, because another controller may put them on one Kubernetes node again.
      */
     boolean isExpired(Instant now) {
         return count > 0 && !now.isBefore(lastMoveAt.plus(RETENTION_PERIOD));

@@ -41,9 +41,7 @@ final class MoveTargetFinder {
         /** The named Redis node can move to another Kubernetes node. */
         record Move(String node) implements MoveDecision {}
 
-        /**
-         * The Kubernetes nodes or the volumes could not be read. {@code status} is the API server's HTTP status code.
-         */
+        /** The Kubernetes nodes or the volumes could not be read. Holds the API server's HTTP status code. */
         record LookupFailed(int status) implements MoveDecision {}
 
         /** The reasons why no Redis node is moved. */
@@ -79,8 +77,8 @@ final class MoveTargetFinder {
     }
 
     /**
-     * Whether the cluster has no Kubernetes node apart from the shared one and the control plane. Cordoned and failed
-     * nodes count as existing, because the cluster is meant to have them.
+     * Whether the Kubernetes node that runs all Redis pods is the only one outside the control plane. Cordoned and
+     * failed nodes count as further nodes, because the cluster is meant to have them.
      */
     private boolean hasSingleKubernetesNode(Placement placement) {
         String used = placement.sharedKubernetesNodes().getFirst();

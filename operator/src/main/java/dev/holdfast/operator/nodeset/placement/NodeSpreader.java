@@ -95,7 +95,7 @@ public final class NodeSpreader {
      * Evicts the next Redis pod to move, if that is safe and the backoff has elapsed.
      *
      * @param nodes the set's StatefulSets in order, read before the nodes were inspected
-     * @param isSafe whether the set can spare a vote now; it may inspect the nodes again
+     * @param isSafe whether one Redis node may be down now; it may inspect the nodes again
      * @param errors collects the requests that the API server rejected
      * @return the {@code NodesSpread} condition; empty for a single-node set
      */
@@ -125,8 +125,8 @@ public final class NodeSpreader {
     }
 
     /**
-     * Whether the node's pod template has a rule that keeps Redis pods apart. A node with a legacy rule is not evicted
-     * here. It gets a new template, and moves in the rolling update.
+     * Whether the node's pod template has a rule that keeps Redis pods apart. A pod with the weaker rule of an older
+     * operator is not evicted here. It gets a new template instead, and moves in the rolling update.
      */
     private static boolean hasSeparatingRule(List<StatefulSet> nodes, String node) {
         return nodes.stream()

@@ -71,9 +71,9 @@ public enum SpreadRule {
     }
 
     /**
-     * Whether it is safe to apply {@link #APART_REQUIRED}. Co-located Redis pods may have nowhere else to go, so under
-     * the hard rule each one that restarts would stay Pending until the quorum is lost. A set in use therefore gets the
-     * rule only once it is fully spread, and then keeps it.
+     * Whether it is safe to apply {@link #APART_REQUIRED}. Redis pods that share a Kubernetes node may have nowhere
+     * else to go. Under the hard rule, each of them would stay Pending after a restart, and the set would eventually
+     * lose its quorum. So a set in use gets the rule only once each pod has its own Kubernetes node, and then keeps it.
      */
     private static boolean canRequireSeparation(
             boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
