@@ -31,9 +31,10 @@ final class ClusterIpResolver {
     private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 
     /**
-     * Caches the ClusterIP of a managed node, and returns its endpoint. Only nodes of the cluster-wide node set also get a
-     * fallback host. On other sets, the operator would then reach a replaced node before older sidecars do, and evict
-     * the next one too early; see decision 66 in docs/decisions.md.
+     * Caches the ClusterIP of a managed node, and returns its endpoint. Only a node of the cluster-wide node set also
+     * gets its ClusterIP Service as a fallback host. Older sidecars do not use that Service for other sets. With it,
+     * the operator would reach a replaced node before they do, and evict the next one too early; see decision 66 in
+     * docs/decisions.md.
      */
     Endpoint registerEndpoint(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {

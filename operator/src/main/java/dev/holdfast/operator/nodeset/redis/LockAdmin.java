@@ -39,11 +39,11 @@ public final class LockAdmin {
      * The state of a lock on the Redis nodes after an attempt to pause it.
      *
      * @param isPaused whether the lock is fully paused: no pod holds a slot or can acquire one
-     * @param hasQuorum whether a quorum of nodes responded and votes
+     * @param hasQuorum whether a majority of the Redis nodes responded and is not quarantined
      * @param maxFencingToken if the lock is paused, an upper limit for the fencing tokens of all its holders on these
      *     nodes
      * @param leases the leases that may still be valid
-     * @param nodeErrors a readable explanation for each node that did not count
+     * @param nodeErrors a readable explanation for each node that did not count toward the quorum
      */
     public record PauseState(
             boolean isPaused,
@@ -80,8 +80,8 @@ public final class LockAdmin {
          */
         public PauseState pauseFreeSlots(
                 RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> displaced, Duration watchFor) {
-            // Displace only this cluster's pods. Only a pod's own operator knows whether it would keep working without
-            // the lock.
+            // Block the renewals of this cluster's pods only, because only a pod's own operator knows whether it would
+            // keep working without the lock.
             Set<String> holders = lockNodes
                     .sharing()
                     .map(sharing -> displaced.stream()
@@ -132,8 +132,9 @@ public final class LockAdmin {
 
     /**
      * Releases the leases of a terminated pod; see {@link EndedLeases#release}. The next holder still waits for
-     * {@code lockDelay}, because a query of the old pod may rely on a validity that its sidecar could not wait out.
-     * Runs asynchronously, so that an unresponsive Redis node does not delay updating the Service for the next holder.
+     * {@code lockDelay}, because the old sidecar may have ended before the validity that it granted, and a query that
+     * relies on it may still be running. Runs asynchronously, so that an unresponsive Redis node does not delay
+     * updating the Service for the next holder.
      */
     public void releaseLeasesAsync(
             RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> tokens) {
@@ -146,8 +147,9 @@ public final class LockAdmin {
     }
 
     /**
-     * Marks a lock's holder as unreachable; see {@link UnreachableHolderNotifier#mark}. Runs asynchronously, because one of the
-     * Redis nodes is often unreachable along with the pod.
+     * Marks a lock's holder as unreachable in Redis, which asks it to leave the lock to other pods; see
+     * {@link UnreachableHolderNotifier#mark}. Runs asynchronously, because one of the Redis nodes is often unreachable
+     * along with the pod.
      */
     public void markUnreachable(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
@@ -165,7 +167,7 @@ public final class LockAdmin {
                 .orElse(pod);
     }
 
-    /** Reads the Redis entries of locks. See {@link NodeClient#readEntries}. */
+    /** Reads the leases that the Redis nodes store for these locks. See {@link NodeClient#readEntries}. */
     public LockEntriesSnapshot readEntries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
         return nodeClient.readEntries(set, credentials.apply(set), slots);
     }

@@ -22,10 +22,11 @@ import java.util.function.Supplier;
 public interface NodeClient {
 
     /**
-     * Bootstraps a new set: lets all its nodes vote at once, without a quarantine. Only the creator of the set may do
-     * this, and only once. Record that the bootstrap has begun before this call, so that no other process repeats it.
+     * Bootstraps a new set: lets all its Redis nodes count toward the quorum at once, without a quarantine. Only the
+     * creator of the set may do this, and only once. Record that the bootstrap has begun before this call, so that no
+     * other process repeats it.
      *
-     * @return the reason for a failure, or empty on success; after a failure, the sidecars admit each node after its
+     * @return the reason for a failure, or empty on success; after a failure, each node joins the quorum after its
      *     quarantine
      */
     Optional<String> bootstrap(RedisNodeSet set, Credentials credentials);
@@ -40,9 +41,11 @@ public interface NodeClient {
     <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
 
     /**
-     * Reads the Redis entries of locks. Do not call it from a reconciliation thread.
+     * Reads the leases that the Redis nodes store for these locks. Do not call it from a reconciliation thread, because
+     * it blocks without giving up that thread's concurrency permit.
      *
-     * @param slots see {@link LockEntries#read}
+     * @param slots the number of slots or shards to read, by set UID and then by lock name; see
+     *     {@link LockEntries#read}
      */
     default LockEntriesSnapshot readEntries(
             RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
@@ -51,9 +54,9 @@ public interface NodeClient {
     }
 
     /**
-     * Monitors quarantined Redis nodes in the background, and lets them vote again when their quarantine ends. Sidecars
-     * do the same, but a node set may have no running sidecar. Returns at once, and monitoring continues for two
-     * minutes after the last call.
+     * Monitors quarantined Redis nodes in the background, and lets them rejoin the quorum when their quarantine ends.
+     * Sidecars do the same, but a node set may have no running sidecar. Returns at once, and monitoring continues for
+     * two minutes after the last call.
      *
      * @param uids the sets on which a node does not vote: this set itself, or logical sets on its nodes
      * @param early returns the policy that may end a set's quarantine early, by UID
@@ -66,9 +69,9 @@ public interface NodeClient {
             Credentials credentials);
 
     /**
-     * Returns how often {@link #watchQuarantine} has readmitted a node while too few other nodes were readable, so that
-     * the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new external
-     * set starts that way. Never blocks.
+     * Returns how often {@link #watchQuarantine} has ended a node's quarantine while too few other nodes were readable,
+     * so that the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new
+     * external set starts that way. Never blocks.
      */
     default long clockBasedRecoveryCount() {
         return 0;

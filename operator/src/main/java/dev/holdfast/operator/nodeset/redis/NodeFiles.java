@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The ACL users, functions and certificates that a set's Redis nodes load at startup. The Secret that stores them is
- * the source of truth for the users.
+ * The ACL users, Redis functions and certificates that a set's Redis nodes load at startup. The Secret that stores them
+ * is the source of truth for the users.
  *
  * @param operatorPassword the password of the operator's own ACL user
  * @param users all other ACL users
@@ -163,7 +163,7 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
     }
 
     /**
-     * Returns a hash of the operator's password and the server certificate, which a running node cannot reload. A
+     * Returns a hash of the operator's password and the server certificate, which a running Redis node cannot reload. A
      * change triggers a rolling update.
      */
     public String fingerprint() {
