@@ -30,7 +30,7 @@ final class Ownership {
     static boolean isExpectedOwner(JsonNode owner, JsonNode resource) {
         String name = name(resource);
         String ownerName = owner.path("name").asText();
-        // The prefix "holdfast-lock-" is from compatibility format 0.
+        // The prefix "holdfast-lock-" was used by the earliest operator versions (compatibility format 0).
         return isLock(owner)
                 ? name.equals(PodContract.lockObject(ownerName)) || name.equals("holdfast-lock-" + ownerName)
                 : hasKind(owner, RedisNodeSet.KIND) && isNamedAfter(ownerName, NODE_SET_OBJECT_SUFFIX, name);
@@ -94,8 +94,9 @@ final class Ownership {
     }
 
     /**
-     * Whether an object has this app name label and had no owner at all. An empty list of owners does not count: the
-     * API server never sends one, so it means that trimming has dropped foreign owners.
+     * Whether an object has this {@code app.kubernetes.io/name} label and no owner at all. An empty list of owners does
+     * not count. The API server never sends one, so it means that the object has other owners, which trimming has
+     * removed.
      */
     private static boolean isOrphan(JsonNode resource, String appName) {
         return !resource.path("metadata").has("ownerReferences")

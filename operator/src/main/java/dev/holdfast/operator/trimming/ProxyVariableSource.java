@@ -25,7 +25,10 @@ public enum ProxyVariableSource {
     /** The environment variables that list the hosts that bypass the proxy. */
     public static final List<String> NO_PROXY_VARIABLES = List.of("no_proxy", "NO_PROXY");
 
-    /** The query parameter that selects this view in the operator's HTTP client. The API server ignores it. */
+    /**
+     * The query parameter that makes the operator's HTTP client keep only the proxy variables of a response. The API
+     * server ignores it.
+     */
     static final String QUERY_PARAMETER = "holdfastView=PROXY";
 
     /** Validates the object's name to prevent path traversal, because users choose it. */

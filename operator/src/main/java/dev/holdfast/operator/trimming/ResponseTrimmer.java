@@ -63,7 +63,8 @@ final class ResponseTrimmer {
             return Optional.of(new ResponseTrimmer(TrimRules.PROXY_VARIABLES, UnaryOperator.identity()));
         }
         if (isRead && isSingleObject && path.group("plural").equals("secrets")) {
-            // A request without a view is for a Secret in the operator's own namespace, which is not trimmed.
+            // A request without a SecretView parameter reads a Secret in the operator's own namespace, so its response
+            // is not trimmed.
             return Stream.of(SecretView.values())
                     .filter(view -> query.contains(view.queryParameter()))
                     .findAny()

@@ -117,8 +117,8 @@ final class TrimRules {
     private static final int MAX_SECRET_VALUE_CHARS = 16 * KIB;
 
     /**
-     * Size limit of a credential in Base64. It is slightly above the 256 KiB that credentials may have, so that the
-     * operator can detect larger ones.
+     * Size limit of a credential in Base64. Decoded, it is slightly above the 256 KiB that credentials may have, so
+     * that the operator can detect larger ones.
      */
     private static final int MAX_CREDENTIAL_CHARS = 342 * KIB;
 
@@ -181,7 +181,8 @@ final class TrimRules {
                             .alsoCaching(Ownership::isOrphanedLockObject)),
             Map.entry(
                     "statefulsets",
-                    // Users choose labels with podLabels. Without them in the cache, each comparison would fail.
+                    // Keep all labels, because users add their own with podLabels. Otherwise the cached StatefulSet
+                    // would never match the desired one.
                     serverSideApplyRule(
                                     Ownership::isExpectedOwner,
                                     statefulSetFields(),
@@ -212,7 +213,8 @@ final class TrimRules {
     private TrimRules() {}
 
     /**
-     * Returns the rule for a plural resource name. Empty for a kind that only administrators write, which stays whole.
+     * Returns the rule for a plural resource name. Empty for a kind that only administrators write, because such
+     * objects are not trimmed.
      */
     static Optional<KindRule> of(String plural) {
         return Optional.ofNullable(RULES_BY_PLURAL.get(plural));
@@ -359,7 +361,8 @@ final class TrimRules {
     private static Fields podStatusFields() {
         Fields condition = fields().with(scalar(80), "type")
                 .with(stringPrefix(32), "status", "reason", "lastTransitionTime")
-                // Truncating is safe: a CandidateReport may be longer, but its code comes first.
+                // Truncating is safe: a sidecar's message may be longer, but the machine-readable code that the
+                // operator parses comes first.
                 .with(stringPrefix(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, pod) -> isHoldfastCondition(it.path("type"))
@@ -455,8 +458,9 @@ final class TrimRules {
     private static Resource secretShape() {
         Shape owner = items(1, OWNER_REFERENCE_FIELDS)
                 .where((it, secret) -> Ownership.isExpectedOwner(it, secret) || Ownership.isClusterCredentials(secret));
-        // Truncate an oversized lock configuration instead of dropping it. If it read as absent, its lock could move to
-        // other Redis nodes. The truncated text names no nodes, so the lock waits until its pods are gone.
+        // Truncate an oversized lock configuration instead of dropping it. If it seemed absent, the operator could move
+        // the lock to other Redis nodes while pods still use the old ones. The truncated text names no Redis nodes, so
+        // the lock instead waits until its pods are gone.
         Shape data = new Fields(Map.of(), (key, secret) -> {
             String name = Ownership.name(secret);
             if (!name.endsWith("-lock")) {
@@ -492,9 +496,9 @@ final class TrimRules {
                 .shape();
         return new KindRule(
                 new Resource(shape.fields(), shape.budgetBytes(), (service, truncatedFields) -> {
-                    // The operator deletes a lock's surplus Services only if they have this label, so any number of
-                    // others may exist. Keep only the identity of those, because one may be the lock's Service from
-                    // compatibility format 0.
+                    // A Service that a lock owns but that lacks this label is never deleted, so any number of them may
+                    // exist. Keep only their name, uid and owner, to limit memory. They cannot be dropped, because one
+                    // may be the lock's Service from an early operator version (compatibility format 0).
                     if (Ownership.isLock(Ownership.owner(service))
                             && !service.at("/metadata/labels")
                                     .path("app.kubernetes.io/component")

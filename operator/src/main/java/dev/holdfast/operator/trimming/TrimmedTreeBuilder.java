@@ -60,7 +60,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
 
     /**
      * An object or array that has not been closed yet, with the budget and truncation state at its start. That state is
-     * restored if it turns out to be an item that its array rejects.
+     * restored if this value is an array item and is dropped afterwards, for example by the array's filter.
      */
     private record OpenContainer(Shape shape, ContainerNode<?> node, int remainingBudgetBytes, boolean wasTruncated) {}
 
