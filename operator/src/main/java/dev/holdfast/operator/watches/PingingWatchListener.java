@@ -68,7 +68,8 @@ public final class PingingWatchListener implements WebSocket.Listener {
     }
 
     /**
-     * Sends a ping with the current time, which the pong echoes. A send failure is ignored: the idle timeout follows.
+     * Sends a ping with the current time, which the pong echoes. A send failure is ignored, because the idle timeout
+     * then fails the connection.
      */
     private void ping(WebSocket socket) {
         var _ = socket.sendPing(ByteBuffer.allocate(Long.BYTES).putLong(0, watchTracker.nowNanos()));

@@ -18,18 +18,18 @@ import org.slf4j.LoggerFactory;
  */
 public final class WatchTracker {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.watches.Watches");
 
     /**
      * Time without a response after which a watch is stale. It is long enough for the routine reconnect of a watch, and
-     * shorter than the time after which a pod counts as not reporting.
+     * short enough that the operator notices a stale watch before it blames a pod for a missing status report.
      */
     static final Duration STALENESS_THRESHOLD = Duration.ofSeconds(6);
 
     /**
-     * How long confirmations of a resumed watch are ignored. It first replays the events that it has missed, and a pong
-     * could overtake them.
+     * How long pongs are ignored after a watch has reconnected. The watch first replays the events that it has missed,
+     * and a pong could overtake them.
      */
     static final Duration CATCH_UP_PERIOD = Duration.ofSeconds(1);
 
@@ -102,10 +102,10 @@ public final class WatchTracker {
     }
 
     /**
-     * Handles HTTP 403 by no longer tracking the closed watch on this path, if the operator can do without it. Deleting
-     * a namespace removes the operator's permissions there, which must not stop the work for other namespaces. The
-     * permission to watch Kubernetes nodes is optional. An API server that is starting rejects all requests, so a 403
-     * counts only while another watch is open.
+     * Handles HTTP 403 for a watch. If the operator can do without that watch, it stops tracking it, so that it does
+     * not count as stale forever. That applies to a watch in one namespace, because deleting a namespace removes the
+     * operator's permissions there. It also applies to the optional watch on Kubernetes nodes. A 403 is ignored while
+     * no other watch is open, because an API server that is starting rejects all requests.
      */
     synchronized void onForbidden(String path) {
         boolean isDispensable = path.contains("/namespaces/") || path.endsWith("/nodes");
@@ -125,7 +125,10 @@ public final class WatchTracker {
                 .noneMatch(it -> ROUTING_WATCH_PATHS.matcher(it.path).matches());
     }
 
-    /** Whether routing is possible, and every watch that is not stale has delivered all events up to this time. */
+    /**
+     * Whether all watches have delivered their events up to this time. A stale watch is ignored, unless it is needed to
+     * route traffic to the lock holders.
+     */
     public synchronized boolean haveCaughtUpWith(long timeNanos) {
         return areRoutingWatchesCurrent()
                 && watches.stream().allMatch(it -> it.confirmedUpToNanos - timeNanos >= 0 || it.isStale());
