@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * One acquire request with its retries, which all have the same request ID. Only one thread uses it.
  *
  * <p>A request whose response was lost may have acquired its keys. Repeating it unchanged could double its wait, so a
- * retry first goes without a wait. If the sidecar knows the ID, it rejects that retry as a duplicate, and then responds
- * to the original request at once.
+ * retry first goes without a wait. If the sidecar knows the ID, it rejects that retry as a duplicate. The caller then
+ * repeats the original request, to which the sidecar responds at once.
  */
 final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
 
@@ -46,7 +46,8 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
         if (!hasLastAttemptFailed()) {
             return CompletableFuture.completedFuture(null);
         }
-        // An older sidecar ignores the cancellation. It responds to the original request at once if that has a lease.
+        // An older sidecar does not know cancellations, and rejects this one as a duplicate request. In that case,
+        // repeat the original request, which returns its lease at once if it has one.
         return sendWithTimeout(waitOptions.asCancellation(), Holdfast.DEFAULT_RETRY_TIMEOUT)
                 .thenCompose(response -> response instanceof Response.DuplicateRequest
                         ? sendWithTimeout(waitOptions, Duration.ofSeconds(1))

@@ -204,7 +204,7 @@ public final class Holdfast implements AutoCloseable {
 
     /**
      * Acquires a key and returns its lease, for work that cannot be passed as one callback. If the key is lost, no
-     * thread is interrupted. So check {@link Lease#isHeld} before each step, or react to {@link Lease#stopReasonFuture}.
+     * thread is interrupted. So check {@link Lease#isHeld} before each step, or react to {@link Lease#lost}.
      *
      * @param key as for {@link #withKey}
      * @param wait as for {@link #withKey}
@@ -301,7 +301,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Returns the leadership of a lock.
+     * Returns the object with which this process takes part in a lock's leader election.
      *
      * @param lock a DistributedLock of mode Leader, which this pod names
      */
@@ -310,7 +310,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Returns the shards of a lock, which the pods divide among them.
+     * Returns the object with which this process runs work for its share of a lock's shards.
      *
      * @param lock a DistributedLock of mode Shards, which this pod names
      */
@@ -320,7 +320,8 @@ public final class Holdfast implements AutoCloseable {
 
     /**
      * Returns the state of each lock of this pod, for monitoring. The HTTP API has the same states: {@code Leading},
-     * {@code Following}, {@code Serving}, {@code OtherShardCount}, and {@code NoQuorum} if too few Redis nodes vote.
+     * {@code Following}, {@code Serving}, {@code OtherShardCount}, and {@code NoQuorum} if fewer than a majority of the
+     * Redis nodes can grant leases.
      *
      * @throws HoldfastException if the sidecar does not respond within two seconds
      */
@@ -358,7 +359,8 @@ public final class Holdfast implements AutoCloseable {
      */
     @Override
     public void close() {
-        // The flag is set first, so that a lease that is acquired concurrently is either in the set or sees the flag.
+        // Set isClosed first, so that a concurrently acquired lease is not missed: it is either in openLeases already,
+        // or its creator sees the flag.
         isClosed = true;
         openLeases.forEach(Lease::notifyClientClosed);
         leaders.values().forEach(Leader::wakeWorker);
@@ -455,7 +457,10 @@ public final class Holdfast implements AutoCloseable {
         return lease;
     }
 
-    /** Creates a lease without starting renewals. For a leadership or a shard, the worker's polls extend it. */
+    /**
+     * Creates a lease without starting renewals. The lease of a leadership or a shard needs none, because each poll of
+     * the lock extends it.
+     */
     Lease newLease(String name, Held held, long sentAtNanos, Function<Duration, CompletableFuture<Response>> releaser) {
         Lease lease = new Lease(name, held, sentAtNanos, releaser, timer, openLeases);
         if (isClosed) {

@@ -38,7 +38,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls the sidecar's HTTP API. A client has one root instance, and each worker has a view of it that adds its headers.
+ * Calls the sidecar's HTTP API. Each {@link Holdfast} client has one root instance. Each worker (one call of
+ * {@link Leader#run} or {@link ShardedLock#run}) has a derived instance, which adds the worker's ID and fencing tokens
+ * to its requests.
  */
 final class HttpSidecar implements Sidecar {
 
@@ -55,12 +57,17 @@ final class HttpSidecar implements Sidecar {
     private final SharedHttpClient client;
     private final AtomicBoolean hasWarnedOfOldSidecar;
 
-    /** The client's instance without a worker, from which all views are derived. It may be this object. */
+    /**
+     * The instance that belongs to no worker, from which {@link #forWorker} derives the others. In that instance, this
+     * field is {@code this}.
+     */
     private final HttpSidecar rootSidecar;
 
     private final @Nullable WorkerState worker;
 
-    /** Batches the polls of all leader workers. Set only in {@link #rootSidecar}, and guarded by its monitor. */
+    /**
+     * Batches the polls of all {@link Leader#run} calls. Set only in {@link #rootSidecar}, and guarded by its monitor.
+     */
     private @Nullable PollBatcher pollBatcher;
 
     private volatile @Nullable Campaign campaign;
@@ -180,7 +187,7 @@ final class HttpSidecar implements Sidecar {
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
-        // The header names this process, so that the sidecar can drop its waiting requests if it freezes.
+        // Send the process ID, so that the sidecar can drop this process's waiting requests if the process freezes.
         request.header("Holdfast-Pid", Long.toString(ProcessHandle.current().pid()));
         if (waitOptions.isCancellation()) {
             request.header("Holdfast-Cancel", "true");
@@ -332,8 +339,8 @@ final class HttpSidecar implements Sidecar {
     }
 
     /**
-     * Polls the shards. It never sends the parameter {@code finished}, because the shards' threads keep working during
-     * a poll.
+     * Polls which shards this pod owns. It never sends the query parameter {@code finished}, which would let the
+     * sidecar release moving shards at once, because the shards' threads keep working during a poll.
      */
     @Override
     public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
@@ -345,7 +352,8 @@ final class HttpSidecar implements Sidecar {
                         updateWorkerFromPoll(lock, body);
                         return parseShardAssignment(body);
                     }
-                    // The lock has another mode. A lock without shards rejects the query parameter "more" with 400.
+                    // The lock is not of mode Shards. A lock without shards rejects the query parameter "more" with
+                    // 400.
                     if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
                         throw new HoldfastException(
                                 lock

@@ -49,7 +49,8 @@ final class InMemoryLock {
         waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
         grantToNextWaiter();
         NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
-        // Without a wait, a real sidecar refuses at the holder's next renewal, within a third of the lease.
+        // Imitate a real sidecar: it refuses a call with a zero wait only when the holder next renews, which takes up
+        // to a third of the lease.
         Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_VANISHED) && !isKeptAfterRelease()
                 ? LEASE_DURATION.dividedBy(3)
                 : waitOptions.maxWait();

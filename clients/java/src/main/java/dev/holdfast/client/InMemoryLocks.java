@@ -32,7 +32,10 @@ public final class InMemoryLocks {
     private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
     private static final int MAX_KEYS_PER_CALL = 16;
 
-    /** For each lock, whether it was first used for a leader rather than for keys. It serves to warn of mixed use. */
+    /**
+     * For each lock, whether it was first used for a leader rather than for keys. The client logs a warning if a lock
+     * is used in both ways.
+     */
     private final Map<String, Boolean> isLeaderModeByLock = new ConcurrentHashMap<>();
 
     private final Map<LockAndKey, InMemoryLock> locksByKey = new ConcurrentHashMap<>();

@@ -19,7 +19,7 @@ final class InMemoryShards {
     private final int shardCount;
     private final Map<Integer, Owner> ownersByShard = new TreeMap<>();
 
-    /** The member pods, each with the listener that runs after a change of the assignment. */
+    /** The pods that have joined this lock, each with a listener that runs when the shard assignment changes. */
     private final Map<Sidecar, Runnable> listenersByPod = new LinkedHashMap<>();
 
     /** The pods that accept no further shards. */

@@ -20,8 +20,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
 /**
- * One call of the application for one or several keys. It passes the queues as {@link QueuedCall}, and sends requests
- * until the keys are granted or the wait is over. Only one thread uses it.
+ * One call of the application for one or several keys. It waits in the client-side queues (see {@link QueuedCall}), and
+ * then sends requests until the keys are granted or the wait is over. Only one thread uses it.
  */
 final class KeyCall {
 
@@ -36,11 +36,15 @@ final class KeyCall {
 
     private static final Duration EXPIRED_GRANT_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
-    /** After its wait, a call fails when this many leases had already expired or were handing over on arrival. */
+    /**
+     * Limits the retries after unusable grants, which had already expired or were being handed over when they arrived.
+     * Once its wait is over, a call fails after this many.
+     */
     private static final int MAX_EXPIRED_GRANTS = 3;
 
     /**
-     * A synthetic response for a call whose own timeout has passed. It is no refusal, so other calls must not share it.
+     * A synthetic response for a call whose own timeout has passed. It does not prove that the key is held, so other
+     * queued calls must not reuse it as their result.
      */
     private static final NotHeld TIMED_OUT_RESPONSE = new NotHeld("the timeout has passed", false);
 
@@ -106,8 +110,8 @@ final class KeyCall {
     }
 
     /**
-     * Acquires one key without a wait. If it is held, this waits until the holder renews it, releases it or turns out
-     * to have crashed.
+     * Acquires one key for a call with a zero wait. If the key is held, this still blocks. It returns empty when the
+     * holder renews the key, and acquires the key if the holder releases it or has crashed.
      */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
         return newQueuedCall()
@@ -160,9 +164,9 @@ final class KeyCall {
     }
 
     /**
-     * Emulates a try on a sidecar that lacks {@code waitFor: overdue}. Such a sidecar also grants the key when a live
-     * holder releases it. That is detected by a grant that arrives before the holder's lease would have expired, and is
-     * undone.
+     * Emulates {@link #tryAcquire()} on an older sidecar that lacks {@code waitFor: overdue}. Such a sidecar also
+     * grants the key when a live holder releases it, although the call must fail in that case. So if a grant arrives
+     * before the holder's lease would have expired, this releases it and returns the earlier refusal.
      */
     private TimedResponse tryOnOlderSidecar() throws InterruptedException {
         TimedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
@@ -203,8 +207,8 @@ final class KeyCall {
             if (result.lease().isPresent() || (isWaitOver && reply.response() instanceof NotHeld)) {
                 return result;
             }
-            // The key was granted, so no other process holds it. If this returned empty instead of throwing, no process
-            // would do the work.
+            // The key was granted, but its lease was unusable. Throw instead of returning empty, because the caller
+            // would take that to mean that another process is doing the work.
             if (isWaitOver && ++expiredGrants == MAX_EXPIRED_GRANTS) {
                 throw new HoldfastException(
                         "each lease of " + leaseName + " was over when the sidecar's answer came; raise"

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 final class KeyQueues {
 
     /**
-     * The part of the shared permits that is kept for multi-key calls, so that they seldom wait for a key that they do
-     * not need.
+     * How many permits of the shared pool only multi-key calls may take. With more permits in a queue, a multi-key call
+     * is less often stuck behind a call that waits for an unrelated key.
      */
     private static final int MULTI_KEY_ONLY_PERMITS = 64;
 
@@ -26,15 +26,18 @@ final class KeyQueues {
         /** Calls for one key that wait for a given time. */
         TIMED_WAIT(1, 4),
 
-        /** Calls for one key without a wait, which wait only until the holder renews or releases the key. */
+        /** Calls for one key with a zero wait. They still block until the holder renews or releases the key. */
         WATCH_HOLDER(1, 4),
 
         /** Calls for several keys. Such a call joins the queue of each of its keys. */
         MULTI_KEY(1, 32),
 
-        /** Calls whose wait has ended in another queue, and that send one non-waiting request. */
+        /** Calls that have timed out in another queue. Each sends one last request, which does not wait. */
         FINAL_ATTEMPT(4, 4),
-        /** Non-waiting first requests, which calls send under load. One queue serves all keys. */
+        /**
+         * Probes: the non-waiting requests that calls send first while many calls are in flight. All keys share one
+         * such queue.
+         */
         PROBE(64, 64);
 
         /** How many permits a new queue has. Each permit lets one call go to the sidecar. */
@@ -66,13 +69,17 @@ final class KeyQueues {
      */
     record TimedFailure(HoldfastException exception, long failedAtNanos) {}
 
-    /** How many calls, other than tries, have reserved their keys and have no outcome yet. */
+    /**
+     * How many calls are being sent to the sidecar or await its response. Calls that skip the queues, such as
+     * {@code tryAcquire} without a timeout, are not counted.
+     */
     final AtomicInteger callsInFlight = new AtomicInteger();
 
     private final Map<QueueId, KeyQueue> queuesById = new ConcurrentHashMap<>();
 
     /**
-     * The pool of extra permits from which all queues grow. It keeps waiting requests from exhausting the pod's keys.
+     * The extra permits that busy queues borrow, to send more calls at once. The pool is limited, so that waiting
+     * requests cannot use up the pod's key limit.
      */
     private final Semaphore sharedPermitPool = new Semaphore(256);
 

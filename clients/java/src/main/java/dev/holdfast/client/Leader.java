@@ -37,7 +37,7 @@ public final class Leader {
 
     private boolean hasWarnedOfEarlyReturn;
 
-    /** The worker of the current call of {@link #run}, or of the last one. */
+    /** The polling state of the current call of {@link #run}, or of the last one. */
     private volatile WorkerState latestWorker = new WorkerState();
 
     Leader(String lock, Holdfast holdfast, Sidecar rootSidecar) {
@@ -81,7 +81,10 @@ public final class Leader {
         return latestWorker.handOverTimeout();
     }
 
-    /** Returns the lock's {@code leaseDuration}, like {@link #handOverTimeout}. Without a report, that is 10 seconds. */
+    /**
+     * Returns the lock's {@code leaseDuration}, as the sidecar has last reported it to {@link #run}. Before the first
+     * report, that is 10 seconds.
+     */
     public Duration leaseDuration() {
         return latestWorker.leaseDuration();
     }
@@ -111,8 +114,8 @@ public final class Leader {
                 worker.sleepUnlessWoken(worker.pollInterval());
                 return false;
             }
-            // Never work twice under one token: its resignation may still be in flight, and would release the lock
-            // under the new work.
+            // Never start work twice with the same fencing token. The resign request of the first run may still be in
+            // flight, and would release the lock while the new work runs.
             boolean isTokenUsed = lastFencingToken == held.fencingToken();
             lastFencingToken = held.fencingToken();
             try (Lease lease =
@@ -165,8 +168,8 @@ public final class Leader {
         }
 
         /**
-         * Polls during a term, to extend its lease. It continues while the work is stopping, because a hand-over waits
-         * only for a worker that polls.
+         * Polls during a term, to extend its lease. It continues while the work is stopping, because the sidecar delays
+         * the hand-over only as long as these polls arrive.
          */
         private void pollDuringTerm(Lease lease, Held held) {
             try {

@@ -158,8 +158,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns whether the calling thread runs work under this lease and would deadlock if it acquired the key with this
-     * fence name. A lock with several slots allows that.
+     * Returns whether acquiring the key with this fence name would deadlock, because the calling thread already runs
+     * work for it under this lease. Always false if the lock allows several holders.
      */
     boolean wouldDeadlockCurrentThread(String key) {
         return workThread == Thread.currentThread()
@@ -243,9 +243,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Replaces what {@link Holdfast#close} does to this key, for work that the loss of its lease would not stop.
-     * Instead of completing {@link #stopReasonFuture}, it runs the action, and the key is renewed until you close it. The action
-     * runs on the thread that closes the client, and must not block.
+     * Sets a custom reaction to {@link Holdfast#close}, for work that would keep running after the loss of its lease.
+     * Instead of completing {@link #lost}, closing the client then runs the action, and the key is renewed until you
+     * close it. The action runs on the thread that closes the client, and must not block.
      */
     public void onClientClose(Runnable action) {
         clientCloseAction = action;
@@ -311,8 +311,8 @@ public final class Lease implements AutoCloseable {
      */
     public boolean wasEndedByMaxHold() throws InterruptedException {
         MaxHoldCheck check = maxHoldCheck;
-        // If the sidecar still holds the lease, the local deadline is extended, because close would otherwise skip the
-        // release.
+        // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
+        // consider the lease expired, and would not release it.
         return check != null && check.wasLeaseEndedByMaxHold(longestValidity, this::extendDeadline);
     }
 
@@ -404,7 +404,8 @@ public final class Lease implements AutoCloseable {
         try {
             work.run(this);
         } catch (Exception e) {
-            // Detach the thread first, because until then an interrupt by the application would count as the client's.
+            // Detach the thread before restoring the application's interrupt below. Otherwise that interrupt could be
+            // mistaken for the client's own, and be cleared.
             InterruptSource cause = detachWorkThread();
             wasInterrupted = WorkLogger.isCausedByInterrupt(e);
             if (cause == InterruptSource.APPLICATION && wasInterrupted && !(e instanceof LeaseLostException)) {
@@ -452,7 +453,7 @@ public final class Lease implements AutoCloseable {
             interruptSource = InterruptSource.NOBODY;
             if (cause == InterruptSource.CLIENT) {
                 Thread.interrupted();
-                // Keeps the interrupt if the thread also runs outer work, and that has lost its lease too.
+                // Interrupt the thread again if it also runs enclosing work under another lease that was lost too.
                 openLeases.stream()
                         .filter(other -> other.workThread == current && other.stopReasonFuture.isDone())
                         .forEach(Lease::interruptWorkThread);
@@ -560,8 +561,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Schedules the next check of the deadline. Once a renewal is overdue, the checks are frequent, because their
-     * delays measure how long this process was stalled.
+     * Schedules the next check of the deadline. Once a renewal is overdue, the checks run frequently. How late they
+     * fire shows whether this process was stalled, which the error message of an expired lease reports.
      */
     private void scheduleDeadlineCheck() {
         long left = timeUntilWorkMustStop().toNanos();
@@ -581,8 +582,8 @@ public final class Lease implements AutoCloseable {
             return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
-        // A healthy sidecar responds once in each renewal interval. Half of the validity allows for one renewal in
-        // flight.
+        // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
+        // a renewal may still be in flight.
         boolean isSidecarResponsive = System.nanoTime() - lastResponseAtNanos < longestValidity.toNanos() / 2;
         return isSidecarResponsive
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
@@ -611,7 +612,7 @@ public final class Lease implements AutoCloseable {
      * reserved for stopping.
      */
     private Duration timeUntilWorkMustStop() {
-        // Read the validity before the deadline, because extend writes them in the opposite order.
+        // Read longestValidity before deadlineNanos, because extendDeadline writes them in the opposite order.
         Duration reserve = longestValidity.dividedBy(10);
         return Duration.ofNanos(deadlineNanos - System.nanoTime()).minus(reserve);
     }

@@ -18,8 +18,8 @@ import java.util.function.BiConsumer;
 record MaxHoldCheck(Sidecar sidecar, Held grant) {
 
     /**
-     * How often to repeat the query for a lease that has ended without a reason, because the sidecar's expiry timer may
-     * be delayed.
+     * How many times to query again if the sidecar reports that a lease has ended, but not why. Its expiry timer, which
+     * records the reason, may fire late.
      */
     private static final int MAX_REASON_RETRIES = 5;
 

@@ -15,13 +15,16 @@ final class PodKeyLimiter {
 
     private static final int MAX_POD_KEYS = 1000;
 
-    /** The part of the pod's keys that is kept for tries, and for callers that already hold another key. */
+    /**
+     * How much of the pod's key limit is set aside for priority calls: those that must not wait, such as
+     * {@code tryAcquire}, and those whose caller already holds another key.
+     */
     private static final int RESERVED_POD_KEYS = 100;
 
-    /** With this many cancellations in flight, only calls with priority are admitted. */
+    /** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
-    /** How long a call without priority waits before it may use the reserved keys. */
+    /** How long a call without priority waits before it may use the keys that are set aside for priority calls. */
     private static final Duration RESERVED_KEYS_DELAY = Duration.ofMillis(100);
 
     private final Set<KeyReservation> priorityWaiters = new LinkedHashSet<>();
@@ -32,7 +35,10 @@ final class PodKeyLimiter {
     /** How many keys are held, or requested from the sidecar. */
     private int admittedKeys;
 
-    /** The admitted keys, plus the keys of the calls that wait in {@link #reserveKeys}. */
+    /**
+     * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in
+     * {@link #reserveKeys}.
+     */
     private int admittedOrWaitingKeys;
 
     private final TimeSource clock;
@@ -44,14 +50,15 @@ final class PodKeyLimiter {
     /**
      * Waits until this many keys fit into the pod's limit. The caller must free the result.
      *
-     * @param hasPriority whether the call goes ahead of others, and may use the reserved keys at once
+     * @param hasPriority whether the call goes ahead of others, and may use the keys that are set aside for such calls
      * @throws HoldfastException if the keys do not fit within the timeout
      */
     KeyReservation reserveKeys(int keyCount, boolean hasPriority, long timeoutNanos) throws InterruptedException {
         KeyReservation reservation = new KeyReservation(keyCount);
         boolean isAdmitted = false;
         try {
-            // A regular call may use the reserved keys too, if all calls still fit the limit after a short delay.
+            // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly,
+            // and the keys of all calls must then still fit into the pod's limit.
             boolean needsReservedKeys = addWaitingKeys(keyCount) && !hasPriority;
             if (needsReservedKeys) {
                 clock.sleep(RESERVED_KEYS_DELAY);
@@ -70,8 +77,8 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Counts a pending cancellation and its keys until the caller frees the result. A cancellation costs the sidecar
-     * more than an acquisition, so too many pending ones hold up further calls.
+     * Counts the cancellation of an interrupted request, and that request's keys, until the caller frees the result. A
+     * cancellation costs the sidecar more than an acquisition, so regular calls wait while too many are pending.
      */
     synchronized KeyReservation trackCancellation(int keyCount) {
         KeyReservation reservation = new KeyReservation(keyCount);
@@ -82,8 +89,8 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Returns a random backoff that grows by a millisecond with each admitted key, so that all calls together retry
-     * about a thousand times a second at most.
+     * Returns a random backoff that grows by a millisecond with each key that is held or requested, so that all calls
+     * together retry about a thousand times a second at most.
      */
     synchronized Duration retryDelay() {
         long millis = Math.max(Holdfast.RETRY_DELAY.toMillis(), admittedKeys);
@@ -97,8 +104,8 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Counts the keys of a new call. Returns whether the call needs reserved keys, and all calls together fit the
-     * limit.
+     * Adds a new call's keys to the count of waiting keys. Returns true if the call fits only by using the keys that
+     * are set aside for priority calls, and the keys of all calls together are within the pod's limit.
      */
     private synchronized boolean addWaitingKeys(int keyCount) {
         admittedOrWaitingKeys += keyCount;
@@ -131,7 +138,7 @@ final class PodKeyLimiter {
         reservation.admissionLatch.countDown();
     }
 
-    /** One call's share of the pod's keys, which is either admitted or still waiting. */
+    /** One call's request for a part of the pod's key limit. It is either granted or still waiting. */
     final class KeyReservation {
         private final int keyCount;
         private final CountDownLatch admissionLatch = new CountDownLatch(1);
@@ -141,7 +148,10 @@ final class PodKeyLimiter {
             this.keyCount = keyCount;
         }
 
-        /** Returns the keys or stops waiting for them, and admits the calls that now fit. Idempotent. */
+        /**
+         * Gives the keys back, or stops waiting for them. Then lets the waiting calls proceed that now fit into the
+         * limit. Idempotent.
+         */
         void free() {
             synchronized (PodKeyLimiter.this) {
                 if (!isFreed) {

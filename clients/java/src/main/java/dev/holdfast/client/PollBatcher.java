@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 final class PollBatcher {
 
     /**
-     * How long a poll waits for others to join its batch. Workers that are due at the same time wake up within this
-     * delay.
+     * How long a poll waits for others to join its batch. It is long enough for the workers whose polls are due at the
+     * same time to wake up.
      */
     private static final long BATCH_DELAY_MILLIS = 5;
 
@@ -41,8 +41,8 @@ final class PollBatcher {
     }
 
     /**
-     * One worker's poll that waits for the next batch. Each worker submits its own, so the polls of others never keep
-     * alive a worker that has exited or is blocked.
+     * One worker's poll that waits for the next batch. Each worker submits its own poll. If a batch covered all workers
+     * automatically, the sidecar would not notice that one has exited or is blocked.
      */
     private record PendingPoll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
 

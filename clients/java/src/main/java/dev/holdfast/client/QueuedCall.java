@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes one call for keys through the client-side queues, and sends it when it is admitted. The clients for Go, Python
+ * Takes one call for keys through the client-side queues, and then sends it to the sidecar. The clients for Go, Python
  * and Node implement the same algorithm. clients/conformance/README.md lists its rules and limits, and queue-cases.txt
  * in that folder tests all four.
  *
@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * a burst of acquisitions delays the renewals and releases behind it. So most calls must wait inside the application,
  * although only the sidecar knows whether a key is held.
  *
- * <p><b>Steps.</b> A call passes three gates. A try passes only the second.
+ * <p><b>Steps.</b> A call passes three gates. A call that must not wait ({@code tryAcquire} without a timeout) passes
+ * only the second.
  *
  * <ol>
  *   <li><i>Key queues</i> ({@link KeyQueues}). The call takes a permit from the FIFO queue of each of its keys, and
@@ -55,14 +56,23 @@ import org.jspecify.annotations.Nullable;
  */
 final class QueuedCall {
 
-    /** The sidecar rejects a call with more keys. Such a call reserves only this many, so that it gets that error. */
+    /**
+     * The sidecar's limit on the keys of one call. A larger call counts only this many toward the pod's limit, so that
+     * it reaches the sidecar and gets its error, instead of waiting in the client.
+     */
     private static final int MAX_KEYS_PER_CALL = 16;
 
-    /** A final attempt may share the refusal of a request that was sent at most this long before its own wait ended. */
+    /**
+     * A call that has timed out in a queue may reuse another call's "key is held" response, instead of sending a
+     * request. That response's request must have been sent at most this long before the timeout.
+     */
     private static final long MAX_SHARED_REFUSAL_AGE_NANOS =
             Duration.ofMillis(100).toNanos();
 
-    /** A probe or a final attempt waits at least this long for its permit, even after the call's timeout. */
+    /**
+     * The minimum time that a non-waiting request (a probe or a final attempt) waits for a permit of its queue, even if
+     * the call's timeout has already passed.
+     */
     private static final Duration MIN_PERMIT_TIMEOUT = Duration.ofSeconds(1);
 
     /**
@@ -107,13 +117,17 @@ final class QueuedCall {
         return Math.min(keys.size(), MAX_KEYS_PER_CALL);
     }
 
-    /** Sends a try, which skips the key queues and the probe, and has priority at the pod limit. */
+    /**
+     * Sends a call that must not wait, such as {@code tryAcquire}. It skips the key queues and the probe, and has
+     * priority at the pod's key limit.
+     */
     Result sendWithoutQueueing(AcquireAttempt attempt) throws InterruptedException {
         return reserveKeysAndSend(attempt, true);
     }
 
     /**
-     * Waits for the permits of the call's key queues, and then sends it. If its wait ends first, makes a final attempt.
+     * Waits for the permits of the call's key queues, and then sends it. If its wait ends first, it sends one last
+     * request that does not wait (the final attempt).
      *
      * @param wait how long after its start the call leaves the queues. It does not apply to {@link QueueKind#WATCH_HOLDER}.
      * @param attempt sends the waiting request
@@ -121,8 +135,8 @@ final class QueuedCall {
      */
     Result sendThroughQueues(QueueKind kind, Duration wait, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt)
             throws InterruptedException {
-        // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any
-        // call for these keys.
+        // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
+        // that it caches, alive while any call for these keys is running.
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
             AcquireAttempt waiting = () -> sendWithProbe(attempt, nonWaitingAttempt, false);
             Result result = kind == QueueKind.WATCH_HOLDER
@@ -198,9 +212,9 @@ final class QueuedCall {
     }
 
     /**
-     * Queues a call without a wait, which has no deadline in the queue, and then sends it. Returns null if an earlier
-     * call has been refused since this one began, because the holder is then alive. Rethrows an earlier call's failure
-     * if that came after this call's timeout.
+     * Queues a call with a zero wait, for as long as it takes, and then sends it. If a call ahead of it was refused in
+     * the meantime, the holder is alive, so this returns null without sending. If a call ahead of it found the sidecar
+     * unavailable after this call's timeout had passed, this throws the same error.
      */
     private @Nullable Result sendUnlessAlreadyRefused(AcquireAttempt attempt) throws InterruptedException {
         try (KeyQueue queue = joinQueue(QueueKind.WATCH_HOLDER, keys.get(0))) {
@@ -226,8 +240,8 @@ final class QueuedCall {
     }
 
     /**
-     * Sends one non-waiting request for a call whose wait ended in a queue, or shares the refusal of a recent one. The
-     * call cannot simply fail, because only the sidecar knows whether the key is held.
+     * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such
+     * call has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
      */
     private Result makeFinalAttempt(KeyQueue finalQueue, AcquireAttempt attempt) throws InterruptedException {
         long waitEndedAtNanos = clock.nanoTime();

@@ -15,7 +15,7 @@ final class ShardThread {
 
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
-    /** The delay between the end of one round of the work and the start of the next. */
+    /** The delay between the end of one call of the shard's work (a round) and the start of the next. */
     private static final Duration DELAY_BETWEEN_ROUNDS = Duration.ofSeconds(1);
 
     private final String lock;
@@ -72,7 +72,8 @@ final class ShardThread {
         try {
             new Thread(task, "holdfast-shard-" + lock + '-' + shard.number()).start();
         } catch (OutOfMemoryError noThread) {
-            // Otherwise ShardedLock.run would wait forever for this thread, instead of throwing the error.
+            // The thread could not start, so mark it as ended. Otherwise ShardedLock.run would wait for it forever,
+            // instead of throwing the error.
             endedFuture.complete(true);
             throw noThread;
         }

@@ -34,8 +34,8 @@ final class ShardThreadManager {
     private final LongRoundWarnings longRoundWarnings;
 
     /**
-     * The latest thread of each shard, by shard number. One that has ended stays here for its fencing token and its
-     * backoff.
+     * The latest thread of each shard, by shard number. A thread stays here after it has ended, so that the next one
+     * can detect a reused fencing token and continue the backoff.
      */
     private final Map<Integer, ShardThread> latestThreadsByShard;
 
@@ -59,11 +59,12 @@ final class ShardThreadManager {
     }
 
     /**
-     * Extends or stops the running work, and starts work for newly assigned shards.
+     * Applies a poll response: extends the leases of the shards that this pod keeps, stops the work of the others, and
+     * starts work for newly assigned shards.
      *
      * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
      * @param beforeResigning runs on a shard's thread, after its work
-     * @param pollAgain triggers a poll when old work has ended that kept a new shard from starting
+     * @param pollAgain triggers a poll. If a new shard has to wait for old work, this runs when that work has ended.
      */
     void applyAssignment(
             ShardAssignment shardAssignment,
@@ -86,8 +87,8 @@ final class ShardThreadManager {
                     conflicting.get(0).runWhenEnded(pollAgain);
                 }
             } else if (isTokenUsed || assignedShard.held().isHandingOver()) {
-                // Never work twice under one token: its resignation may still be in flight, and would release the shard
-                // under the new work.
+                // Never start work twice with the same fencing token. The resign request of the first run may still be
+                // in flight, and would release the shard while the new work runs.
                 newShardThread(shardAssignment, assignedShard, sentAtNanos).resignWithoutWork();
             } else if (assignedShard.held().validFor().toNanos() > System.nanoTime() - sentAtNanos) {
                 newShardThread(shardAssignment, assignedShard, sentAtNanos).start(work, beforeResigning);
@@ -95,7 +96,10 @@ final class ShardThreadManager {
         });
     }
 
-    /** Extends or stops the running work, and warns of rounds that take too long. */
+    /**
+     * Extends the leases of the shards that this pod keeps, and stops the work of the others. Also warns if a call of
+     * the work has run for longer than the hand-over timeout.
+     */
     void updateRunningShards(ShardAssignment shardAssignment, long sentAtNanos) {
         for (ShardThread worker : runningThreads()) {
             AssignedShard assignedShard =

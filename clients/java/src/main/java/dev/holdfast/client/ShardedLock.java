@@ -22,8 +22,8 @@ public final class ShardedLock {
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
     /**
-     * The timeout of each request during shutdown. It can be short, because the sidecar leaves the lock by itself after
-     * ten seconds without a poll.
+     * The timeout of each request during shutdown. It can be short, because after ten seconds without a poll, the
+     * sidecar gives up this pod's shards anyway.
      */
     private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofSeconds(1);
 
@@ -66,8 +66,8 @@ public final class ShardedLock {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
         try {
-            // Check the lock's mode first, which only a response reveals. Leaving a lock of mode Leader at the end of
-            // this call would resign this pod's leadership.
+            // Poll once to verify that the lock has mode Shards. If it had mode Leader, the resign request at the end
+            // of this call would give up this pod's leadership.
             holdfast.sendUntilResponse(lock, this::pollWithoutWorker);
             new ShardRun(work).runUntilStopped();
         } finally {
@@ -160,8 +160,8 @@ public final class ShardedLock {
         }
 
         /**
-         * Keeps polling, uninterruptibly, until all work has ended, because a hand-over waits only for a worker that
-         * polls.
+         * Keeps polling, uninterruptibly, until all work has ended, because the sidecar delays the hand-over of the
+         * shards only as long as these polls arrive.
          */
         private void pollUntilAllWorkEnded() {
             Duration delay = Holdfast.RETRY_DELAY;
@@ -181,8 +181,8 @@ public final class ShardedLock {
         }
 
         /**
-         * During shutdown, leaves the lock before a shard is resigned. Otherwise the free shard would be assigned to
-         * this pod again.
+         * During shutdown, ends this pod's membership in the lock. It must run before a shard is resigned. Otherwise
+         * the free shard would be assigned to this pod again.
          */
         private void leaveIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {

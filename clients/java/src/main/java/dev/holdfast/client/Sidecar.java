@@ -15,7 +15,10 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 interface Sidecar {
 
-    /** Returns a view of this sidecar whose requests carry the ID and the fencing tokens of a worker. */
+    /**
+     * Returns a client for the same sidecar whose requests carry a worker's ID and fencing tokens. A worker is one call
+     * of {@link Leader#run} or {@link ShardedLock#run}.
+     */
     default Sidecar forWorker(WorkerState worker) {
         return this;
     }
@@ -121,14 +124,17 @@ interface Sidecar {
 
         /**
          * Returns options that wait until the holder renews the key, releases it or turns out to have crashed. Use the
-         * result for all retries of one request: a restarted sidecar may resume a lease whose response never arrived,
-         * and with a new ID the retry would mistake that lease for another process's.
+         * result, with its request ID, for all retries of one request. A restarted sidecar may resume a lease whose
+         * response never arrived, and a retry with a new ID would mistake that lease for another process's.
          */
         static WaitOptions forVanishedHolder() {
             return new WaitOptions(Duration.ZERO, WAIT_FOR_VANISHED, newRequestId(), false);
         }
 
-        /** Returns the options of a try, which waits only if the holder's renewal is overdue. */
+        /**
+         * Returns the options of {@code tryAcquire}. The request waits only if the holder's renewal is overdue, which
+         * suggests that the holder has crashed.
+         */
         static WaitOptions forOverdueHolder() {
             return new WaitOptions(Duration.ZERO, WAIT_FOR_OVERDUE, newRequestId(), false);
         }
@@ -212,8 +218,8 @@ interface Sidecar {
         }
 
         /**
-         * The sidecar has rejected a repeated request ID, because the original request had another wait or its lease
-         * has ended.
+         * The response if a request reuses the ID of an earlier one, and the sidecar rejects it. That happens if the
+         * two requests specify different waits, or if the earlier one's lease has ended.
          */
         record DuplicateRequest() implements Response {}
 

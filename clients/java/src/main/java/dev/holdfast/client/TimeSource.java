@@ -6,8 +6,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The clock and the timed waits of requests and their queues. Tests replace them with a simulation. Its readings are
- * compared with {@link System#nanoTime}, on which leases always run, so they must have the same origin.
+ * The clock and the blocking operations that acquire requests and their queues use, so that tests can simulate time.
+ * Leases always use {@link System#nanoTime}, and the two are compared, so this clock must have the same origin.
  */
 interface TimeSource {
 

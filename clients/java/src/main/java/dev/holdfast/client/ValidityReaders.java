@@ -10,8 +10,8 @@ import java.util.stream.Stream;
 
 /**
  * Tracks the threads that have called {@link Lease#validFor} and may rely on the result, so that the release can wait
- * for them. If work is interrupted in {@code future.get()}, only its wait ends, while the pool thread continues its
- * task. Thread-safe.
+ * for them. For example, work may pass a task to a thread pool and wait in {@code future.get()}. An interrupt ends only
+ * that wait, while the pool thread continues the task. Thread-safe.
  */
 final class ValidityReaders {
 
@@ -21,8 +21,8 @@ final class ValidityReaders {
     private final Map<Thread, Long> deadlinesByThread = new ConcurrentHashMap<>();
 
     /**
-     * The latest deadline that a thread may still be given: the lease's deadline when its work ended, and empty until
-     * then. Without it, a thread that keeps reading the validity would delay the release forever.
+     * The lease's deadline at the moment when its work ended; empty until then. It caps the deadlines that threads get
+     * afterwards. Otherwise a thread that keeps reading the validity could delay the release forever.
      */
     private OptionalLong finalDeadlineNanos = OptionalLong.empty();
 

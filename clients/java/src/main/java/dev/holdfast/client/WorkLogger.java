@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 record WorkLogger(Logger log, String name) {
 
     /**
-     * Interrupted work gets at least this long before a warning. After a pause of the whole process, the validity has
-     * expired before the work could notice the interrupt.
+     * The minimum time that interrupted work gets to stop before a warning is logged. After a pause of the whole
+     * process, the lease has already expired, and the work would otherwise have no time to react.
      */
     private static final Duration MIN_STOP_GRACE_PERIOD = Duration.ofSeconds(1);
 
@@ -54,7 +54,7 @@ record WorkLogger(Logger log, String name) {
     void warnIfWorkOutlivesLease(Lease lease, String reason, CompletableFuture<Boolean> ended) {
         long startedAtNanos = System.nanoTime();
         long remainingMillis = Math.max(lease.remainingValidity().toMillis(), MIN_STOP_GRACE_PERIOD.toMillis());
-        // A hand-over extends the validity while the work stops.
+        // Read the validity again after each wait, because a hand-over keeps extending it while the work stops.
         while (remainingMillis > 0
                 && !ended.copy()
                         .completeOnTimeout(false, remainingMillis, TimeUnit.MILLISECONDS)

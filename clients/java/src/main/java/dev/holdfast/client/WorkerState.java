@@ -48,9 +48,9 @@ final class WorkerState {
     }
 
     /**
-     * Polls, and retries until the sidecar responds. A grant that arrives after the next poll is due has used up much
-     * of its validity, so new work would lose it at once. Unless work is already running, such a stale response is
-     * replaced by one more poll.
+     * Polls, and retries until the sidecar responds. If a grant took longer than the poll interval to arrive, much of
+     * its validity is used up, and new work would lose the lease at once. In that case this polls once more, unless
+     * work is already running.
      */
     TimedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
@@ -90,8 +90,8 @@ final class WorkerState {
     }
 
     /**
-     * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar leads for its whole pod, and
-     * its hand-overs do not wait for stopping work. Also true before the first response.
+     * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar reports the leadership to
+     * every process of its pod, and its hand-overs do not wait for stopping work. Also true before the first response.
      */
     boolean isIdIgnoredBySidecar() {
         return pollInterval.isZero();
