@@ -21,8 +21,8 @@ record Fence(String lockName, long token, FenceTable table) {
             Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
 
     /**
-     * Returns the key of the PostgreSQL advisory lock that this holder's checked transactions take, so that the next
-     * holder can find their sessions. The key must be the same in all library versions.
+     * Returns the key of the PostgreSQL advisory lock that this holder's transactions take when their token is checked.
+     * The next holder uses it to find and terminate their sessions. The key must be the same in all library versions.
      */
     long advisoryLockKey() {
         UUID hash = UUID.nameUUIDFromBytes(("holdfast " + token + " " + lockName).getBytes(StandardCharsets.UTF_8));

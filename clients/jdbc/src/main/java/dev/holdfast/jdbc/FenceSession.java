@@ -23,7 +23,10 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     /** The value returned as the token of a lock that has no row in the fence table. */
     static final long NO_TOKEN = Long.MIN_VALUE;
 
-    /** The number of lock timeouts after which a new holder stops waiting for the previous holder's transactions. */
+    /**
+     * How many times storing a new token may time out on the row lock of the previous holder's transactions before it
+     * fails.
+     */
     private static final int MAX_LOCK_TIMEOUTS = 2;
 
     /** The SQLSTATE codes with which the supported databases report a missing table or schema. */
@@ -170,14 +173,14 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /**
-     * Throws if an application-managed transaction cannot be fenced on this connection. Called before guarded work
-     * turns auto-commit off.
+     * Throws if this connection cannot fence a transaction that the application itself begins and commits. Called
+     * before guarded work turns auto-commit off.
      */
     void validateApplicationTransaction() throws SQLException {}
 
     /**
-     * Throws if an externally managed transaction cannot be fenced on this connection. Called before the first guarded
-     * statement if auto-commit was already off.
+     * Throws if this connection cannot fence a transaction that something else may commit, such as a JTA transaction
+     * manager. Called before the first guarded statement if auto-commit was already off.
      */
     void validateExternalTransaction() throws SQLException {}
 

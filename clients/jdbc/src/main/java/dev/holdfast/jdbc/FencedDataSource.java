@@ -127,7 +127,10 @@ public final class FencedDataSource implements DataSource {
         return new PendingFence(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
     }
 
-    /** Stores the tokens that do not guard this thread yet, runs the work, and then restores the outer fences. */
+    /**
+     * Runs work with the requested fences added to those of the enclosing {@code run} calls. It stores the new tokens
+     * first, and restores the thread's previous fences afterwards.
+     */
     private <E extends Exception> void runGuarded(List<PendingFence> requested, Work<E> work) throws E, SQLException {
         ThreadFences outer = currentThreadFences();
         List<PendingFence> added = requested.stream()

@@ -30,12 +30,14 @@ final class HeldConnection {
     private final TransactionGuard transactionGuard;
     private final Thread ownerThread = Thread.currentThread();
 
-    /** Held while the connection is lent, so that another thread that starts to use it has to wait. */
+    /**
+     * Held while the connection is borrowed to store tokens, so that another thread that starts to use it has to wait.
+     */
     private final Lock lendingLock = new ReentrantLock();
 
     /**
      * Whether a thread other than the owner has used the connection. It could do so again at any time, so the
-     * connection is never lent afterwards.
+     * connection is never again borrowed to store tokens.
      */
     private volatile boolean isUsedByOtherThread;
 
@@ -53,8 +55,8 @@ final class HeldConnection {
     }
 
     /**
-     * Marks the connection as shared if the caller is not its owner thread. Called before each JDBC call of the
-     * application.
+     * Records whether a thread other than the owner uses the connection, which then can no longer be borrowed to store
+     * tokens. Called before each JDBC call of the application.
      */
     void beforeCall() {
         if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
@@ -113,8 +115,9 @@ final class HeldConnection {
     }
 
     /**
-     * Lends the connection to the borrower if it is idle, writable, and resolves the table as a new connection would.
-     * Returns the borrower's result, or empty if the connection is unsuitable.
+     * Lets the borrower store tokens through this connection. The connection must be idle and writable, and no schema
+     * change may have altered which table the name refers to. Returns the borrower's result, or empty if the connection
+     * is unsuitable.
      */
     Optional<List<Fence>> tryLend(FenceTable table, Borrower borrower) throws SQLException {
         lendingLock.lock();

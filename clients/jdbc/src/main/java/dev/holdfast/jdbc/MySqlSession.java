@@ -219,8 +219,8 @@ final class MySqlSession extends FenceSession {
     }
 
     /**
-     * Always false: a running transaction cannot leave read-only mode, and SQL text that continues after the end of the
-     * transaction is rejected beforehand.
+     * Returns false, because a MySQL transaction cannot leave read-only mode. SQL text could end the transaction and
+     * then write, but such text is rejected before it runs.
      */
     @Override
     boolean mayHaveWrittenDespiteReadOnly() {

@@ -42,9 +42,9 @@ final class PostgresSession extends FenceSession {
     /**
      * Checks the token and takes a shared lock on its row. Returns no row if the check fails.
      *
-     * <p>It also takes the advisory lock that {@link #evictPreviousHolder} searches for, and sets the flag that
-     * {@link #mayHaveLeftoverTransaction} reads. The last condition fails if a second fence table has appeared since
-     * {@link #resolveTable}, because the next holder might use that one.
+     * <p>It also takes the advisory lock by which {@link #evictPreviousHolder} finds this session, and sets the flag
+     * that {@link #mayHaveLeftoverTransaction} reads. The {@code to_regclass} condition fails if this transaction sees
+     * a different fence table than {@link #resolveTable} found, because the next holder might use that one.
      */
     private static final String VERIFY_AND_LOCK_TOKEN_SQL = """
             SELECT pg_advisory_xact_lock_shared(?), set_config('holdfast.locked', 'on', true)

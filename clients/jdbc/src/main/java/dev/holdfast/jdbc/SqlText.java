@@ -97,7 +97,8 @@ record SqlText(List<ParsedStatement> statements) {
             int end = syntax.skipComment(sql, at);
             if (end > at) {
                 if (syntax.isExecutableCommentAt(sql, at)) {
-                    // Recorded as a statement of unknown kind, so it is rejected.
+                    // The server may run the content of an executable comment. Record it as a statement of unknown
+                    // kind, so that validation rejects it.
                     statements.add(new ParsedStatement("/*! ", sql.substring(at, end)));
                 }
                 return end;

@@ -36,8 +36,8 @@ record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String d
 
     /**
      * Stores the unconfirmed tokens again through a newly opened connection, and returns the resulting fences with
-     * nothing unconfirmed. The fence from the first store is kept too, if its token is also found in this connection's
-     * database.
+     * nothing unconfirmed. The original fence of such a token may name a different table. It is kept as well if this
+     * connection finds the token in that table.
      */
     ThreadFences confirmTokensOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()

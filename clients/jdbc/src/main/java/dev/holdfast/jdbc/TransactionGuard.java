@@ -66,7 +66,10 @@ final class TransactionGuard {
     /** Whether this externally managed transaction is known to be writable, which saves querying its read-only mode. */
     private boolean isKnownWritable;
 
-    /** Whether this transaction may contain a savepoint or a schema change, which run without a JDBC statement. */
+    /**
+     * Whether this transaction may contain a savepoint or a change of the current schema. Those are made through
+     * methods of the connection, so they do not count as statements.
+     */
     private boolean hasSavepointOrSchemaChange;
 
     /** The fences that guarded the thread when this transaction began. */
@@ -249,7 +252,8 @@ final class TransactionGuard {
             isKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagChecked) {
-            // Only read-only transactions need this. Any other fails its token check on a replica.
+            // Only read-only transactions need a check for replica lag. Any other transaction has its token checked,
+            // and that fails on a replica.
             if (!isApplicationManaged || connection.isReadOnly()) {
                 session().rejectLaggingReplica(transactionFences);
             }
@@ -268,8 +272,8 @@ final class TransactionGuard {
             throw writeOutsideTransactionError(null);
         }
         int fetchSize = statement.getFetchSize();
-        // If the fetch size exceeds maxRows, the first fetch gets all rows anyway, and drivers would refuse to restore
-        // that size.
+        // The fetch size is set to 0 below, and restored afterwards. Skip both if it exceeds maxRows: the first fetch
+        // then gets all rows anyway, and drivers would refuse to restore that size.
         boolean fetchesInParts = statement.getMaxRows() == 0 || fetchSize <= statement.getMaxRows();
         connection.setAutoCommit(false);
         try (FenceSession.SqlCleanup end = () -> {
