@@ -29,7 +29,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
 
-    /** How long an extension waits for a lost key that is being reacquired. */
+    /** How long {@code SimpleLock.extend} waits for a lost key to be reacquired before it gives up. */
     private static final Duration EXTEND_TIMEOUT = Duration.ofSeconds(10);
 
     private final Holdfast holdfast;
@@ -125,7 +125,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             if (isExtended) {
                 return Optional.of(new HeldTaskLock(key, config));
             }
-            // ShedLock forbids unlock after extend, so unlock here, or nothing would stop the reacquisition.
+            // ShedLock forbids the caller to unlock after extend, even if the extension failed. So unlock here, or the
+            // key would keep being reacquired.
             doUnlock();
             finished.join();
             return Optional.empty();

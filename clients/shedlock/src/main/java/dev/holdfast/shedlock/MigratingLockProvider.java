@@ -78,8 +78,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         if (previousLock.isEmpty()) {
             return Optional.empty();
         }
-        // Extending restarts both durations after the previous provider's lock began, so Holdfast's lock is the last to
-        // become free.
+        // Extend Holdfast's lock to restart its lockAtMostFor and lockAtLeastFor. They then begin later than those of
+        // the previous provider's lock, so Holdfast's lock is the last to become free.
         Optional<SimpleLock> holdfastLock = provisional.get().extend(atMost, terms.getLockAtLeastFor());
         if (holdfastLock.isEmpty()) {
             LockException lost = new LockException("cannot lock " + terms.getName()

@@ -71,8 +71,8 @@ final class ReacquiringKey {
 
     /**
      * Releases the key, but keeps other pods from acquiring it for the given delay of at most 24 hours. The Redis nodes
-     * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_KEEP_FOR}, or the lease is lost,
-     * this process holds or reacquires the key until the delay has passed.
+     * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_KEEP_FOR}, or the release fails,
+     * this process enforces the delay itself: it holds or reacquires the key until the delay has passed.
      */
     void closeAfter(Duration delay) {
         long deadline = System.nanoTime() + delay.toNanos();
@@ -115,7 +115,8 @@ final class ReacquiringKey {
         lease = next;
         reacquireThread = null;
         notifyAll();
-        // Keep the lease while the client closes, because the scheduler may wait for the task.
+        // Keep renewing the lease after the Holdfast client is closed, because the scheduler may let the task finish
+        // during shutdown.
         next.onClientClose(() -> {});
         next.lost().thenAccept(reason -> {
             LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
