@@ -27,7 +27,7 @@ import org.springframework.util.ReflectionUtils;
  */
 final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.CircularReferences");
 
     private final ConfigurableListableBeanFactory beanFactory;

@@ -10,8 +10,8 @@ import java.util.Set;
 import javax.sql.DataSource;
 
 /**
- * Runs work inside {@code FencedDataSource.runFenced} of every DataSource that is fenced. This class is loaded only if
- * {@code holdfast-jdbc} is on the class path.
+ * Runs work inside {@code FencedDataSource.run} of each DataSource that is or wraps a {@code FencedDataSource}, so that
+ * all of them check the fencing token. This class is loaded only if {@code holdfast-jdbc} is on the class path.
  */
 final class DataSourceFencing {
 

@@ -78,8 +78,8 @@ final class ElectionRunner implements SmartLifecycle {
 
     /**
      * Delays the first run of a scheduled task until this process first becomes the leader. Waits no longer than one
-     * lease duration from the start of the election, or one period of the task. A standby cannot give up sooner,
-     * because the current holder may be a pod whose application has not started yet and that is about to hand over.
+     * lease duration from the start of the election, or one period of the task. It waits even if another pod holds the
+     * lock, because that pod hands over soon if its application has not started yet.
      */
     void awaitFirstTerm(FirstRunTracker.FirstRun run) throws InterruptedException {
         long waitStartNanos = System.nanoTime();
@@ -137,7 +137,8 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     /**
-     * Whether the calling thread does work that the end of the term waits for, so that it must not wait for that end.
+     * Whether the calling thread runs the election, a listener or a {@link LeaderOnly} method. The term cannot end
+     * until those return, so such a thread would deadlock if it waited for the end.
      */
     private boolean isCalledFromTermWork() {
         Thread current = Thread.currentThread();

@@ -26,12 +26,12 @@ import org.springframework.util.ClassUtils;
  */
 final class FirstRunTracker implements SmartInitializingSingleton {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.Schedules");
 
     /**
-     * The task period from which a warning says that rollouts can starve the task. Applications are rarely deployed
-     * more often than this, so a task with a shorter period still runs between two rollouts.
+     * A task with at least this period causes a warning, because each rollout restarts its schedule and can keep it
+     * from ever running. Applications are rarely deployed more often than this, so a shorter period is safe.
      */
     private static final Duration LONG_PERIOD_WARNING_THRESHOLD = Duration.ofHours(1);
 

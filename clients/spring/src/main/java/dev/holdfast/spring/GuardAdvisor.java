@@ -83,7 +83,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 .ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
         if (term.filter(LeaderTerm::hasRunOnCurrentThread).isPresent()) {
-            // A nested call always proceeds, or a hand-over could skip part of a run in progress.
+            // A call from within another @LeaderOnly method always runs. Otherwise a hand-over could make the outer
+            // method skip a part of its work.
             return currentLease.proceedWithLease(invocation, term.get().lease);
         }
         if (term.isEmpty() || !term.get().tryEnterRun(guardedMethod.method())) {
@@ -149,7 +150,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
         private void invokeMethod(Lease lease) throws Exception {
             if (refreshesJpaSessions) {
-                // Refresh only after the token is stored, because until then the previous holder may still commit.
+                // Refresh the entities only after the fencing token is stored in the database, because until then the
+                // previous holder may still commit.
                 OpenJpaSessions.refreshEntities();
             }
             hasMethodStarted = true;

@@ -28,8 +28,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
     private final Map<Class<?>, List<GuardedMethod>> guardsByClass = new ConcurrentHashMap<>();
 
     /**
-     * One guarded method of each bean that has any, by bean name. Used to verify after startup that the bean has a
-     * proxy.
+     * For each bean with {@link Locked} or {@link LeaderOnly} methods, one of those methods. After startup, each of
+     * these beans is checked for a proxy, and the method is named in the error.
      */
     private final Map<String, Method> guardedMethodByBeanName = new ConcurrentHashMap<>();
 

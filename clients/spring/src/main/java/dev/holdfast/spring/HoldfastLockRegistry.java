@@ -204,8 +204,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
             boolean isLocked = false;
             try {
-                // Keep a positive timeout above zero. Zero would wait for a crashed holder's lease, which could exceed
-                // the caller's timeout.
+                // If the caller gave a positive timeout, pass at least 1 ns. A timeout of zero would wait for a crashed
+                // holder's lease to expire, which could take longer than the caller allows.
                 isLocked =
                         acquireLease(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - startNanos), 1) : 0);
                 return isLocked;

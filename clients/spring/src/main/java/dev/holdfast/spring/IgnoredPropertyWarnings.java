@@ -15,7 +15,7 @@ import org.springframework.util.ClassUtils;
  */
 final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.MissingBeans");
 
     private static final String LOCK_REGISTRY_CLASS_NAME = "org.springframework.integration.support.locks.LockRegistry";
@@ -61,7 +61,8 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
                     named);
             return;
         }
-        // Only a warning, because the application may read these properties itself.
+        // An unused property causes a warning and not an error, because the application may read these properties
+        // itself.
         boolean isUnused = (isPropertySet(StarterProperties.LEADER)
                         && elections.lockNames().isEmpty())
                 || (isPropertySet(StarterProperties.LOCK)

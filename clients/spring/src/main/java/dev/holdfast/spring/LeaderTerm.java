@@ -18,8 +18,9 @@ import java.util.function.Consumer;
 final class LeaderTerm {
 
     /**
-     * The minimum time from the start of the latest run to the end of the term. The schedulers of two pods do not fire
-     * at the same instant, so a successor that took over sooner could repeat a short run.
+     * The minimum time for which the leadership is kept after a {@link LeaderOnly} call has started. The schedulers of
+     * two pods do not fire at the same instant, so a successor that took over sooner could repeat a short scheduled
+     * task.
      */
     private static final Duration MIN_HOLD_AFTER_RUN_START = Duration.ofMillis(500);
 
@@ -59,7 +60,9 @@ final class LeaderTerm {
         return ended.getCount() > 0 && lease.isHeld();
     }
 
-    /** Marks the term as ended, so that no new run can start. Does not wait for runs in progress. */
+    /**
+     * Marks the term as ended, so that no new {@link LeaderOnly} call can start. Does not wait for calls in progress.
+     */
     void markEnded() {
         ended.countDown();
     }
@@ -82,8 +85,8 @@ final class LeaderTerm {
     }
 
     /**
-     * Registers a run on the calling thread if the term is active. If this returns true, the caller must call
-     * {@link #exitRun}.
+     * Registers a {@link LeaderOnly} call on the calling thread if the term is active. If this returns true, the caller
+     * must call {@link #exitRun}.
      */
     synchronized boolean tryEnterRun(Method method) {
         if (!isLeader()) {
@@ -108,8 +111,8 @@ final class LeaderTerm {
     }
 
     /**
-     * Ends the term, and waits for its runs to finish. Interrupts them if the lease is lost or the hand-over timeout
-     * passes.
+     * Ends the term, and waits for its {@link LeaderOnly} calls to finish. Interrupts them if the lease is lost or the
+     * hand-over timeout passes.
      */
     synchronized void endAndAwaitRuns() {
         markEnded();

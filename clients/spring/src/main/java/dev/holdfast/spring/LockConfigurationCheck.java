@@ -19,7 +19,7 @@ import org.springframework.core.env.Environment;
  */
 final class LockConfigurationCheck implements SmartInitializingSingleton {
 
-    /** Keeps its released name, which users may have in their log settings. */
+    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.LockCheck");
 
     // The lock states that reveal a lock's mode. Other states, such as Stopping, occur in all modes.
@@ -95,9 +95,9 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     }
 
     /**
-     * Returns the locks plus the one that a property names, if the property's library is present and
-     * {@code holdfast.url} is set. Without the library, the application may be using the property for a purpose of its
-     * own.
+     * Adds the lock that a property names to a copy of the list. It does so only if {@code holdfast.url} is set and the
+     * library that uses the property is present. Without the library, the application may be using the property for a
+     * purpose of its own.
      */
     private List<String> withLockFromProperty(List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);

@@ -20,8 +20,8 @@ final class OpenJpaSessions {
     private static final String DISABLE_OPEN_IN_VIEW_HINT = "set spring.jpa.open-in-view=false";
 
     /**
-     * The key of a thread-bound resource that marks a pending refresh. It is bound from {@link #prepareForKeyWait} to
-     * {@link #clearRefreshPending}.
+     * The key of a thread-bound marker, which means that this thread's entities will be refreshed once the lock is
+     * acquired. It is bound from {@link #prepareForKeyWait} to {@link #clearRefreshPending}.
      */
     private static final String REFRESH_PENDING_KEY = OpenJpaSessions.class.getName();
 

@@ -79,8 +79,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
         grantedListenerCalls.forEach(AsyncListenerCall::cancel);
         boolean isGrantedListenerRunning = !grantedListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
         publishRevokedAndWait(deadlineNanos);
-        // A granted listener that is still running may start its work after the revoked listeners have run, so wait for
-        // it and publish the revocation again.
+        // A listener of OnGrantedEvent that is still running may start its work after OnRevokedEvent was handled. So
+        // wait for that listener, and publish OnRevokedEvent again.
         if (isGrantedListenerRunning) {
             grantedListenerCalls.forEach(call -> call.await(deadlineNanos));
             publishRevokedAndWait(deadlineNanos);
