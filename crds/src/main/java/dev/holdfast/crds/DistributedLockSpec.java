@@ -109,8 +109,8 @@ public record DistributedLockSpec(
                 value = "self != '" + PodContract.CLUSTER_NODE_SET + "'",
                 message =
                         "leave nodeSet out to use the cluster's Redis; it names a RedisNodeSet of the lock's own namespace")
-        // This rule applies only on creation. An existing lock cannot fix the immutable name, and must still accept
-        // other changes.
+        // This rule applies only on creation. The name is immutable, so an existing lock with an invalid one could
+        // otherwise never be edited again.
         @ValidationRule(
                 value = "oldSelf.hasValue() || " + DNS_LABEL_RULE,
                 optionalOldSelf = true,
@@ -226,8 +226,8 @@ public record DistributedLockSpec(
         @Nullable
         Duration handOverTimeout,
 
-        // This is a separate field because released CRDs reject every edit of a Shards lock that has handOverTimeout,
-        // whereas they prune an unknown field.
+        // This is a separate field from handOverTimeout, for compatibility with the CRDs of earlier releases. Those
+        // reject every edit of a Shards lock that has handOverTimeout, but simply prune a field that they do not know.
         @JsonPropertyDescription(
                 "How long a shard that must move waits for its running round, from 10s to 24h. The default is 30s. Set"
                         + " it above your longest round. A pod's grace period and suspend end the wait sooner. Only for"
@@ -397,8 +397,9 @@ public record DistributedLockSpec(
     }
 
     /**
-     * Returns when a pod stops counting as idle: once its application has requested the lock or, if the lock has an
-     * exposure, once the pod is ready. Empty if idle holders do not hand over.
+     * Returns the event until which a leader's pod counts as idle, and so hands the lock over to a pod that can work.
+     * The event is the application's first request for the lock or, if the lock has an exposure, the pod becoming
+     * ready. Empty unless the mode is Leader and {@code keepIdleHolder} is off.
      */
     public Optional<LockFile.IdleUntil> idleUntil() {
         return mode != Mode.Leader || Boolean.TRUE.equals(keepIdleHolder)

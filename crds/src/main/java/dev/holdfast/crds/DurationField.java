@@ -54,7 +54,8 @@ import java.util.Optional;
         public Duration deserialize(JsonParser json, DeserializationContext context) throws IOException {
             String text = json.getText();
             Optional<Duration> duration = DurationText.ofResource(text);
-            // By default, this call throws. The operator's mapper instead treats an unknown format as absent.
+            // For an invalid duration, handleWeirdStringValue throws by default. The operator configures its
+            // ObjectMapper to treat the value as absent instead.
             return duration.isPresent()
                     ? duration.get()
                     : (Duration) context.handleWeirdStringValue(

@@ -198,8 +198,9 @@ public record RedisNodeSetSpec(
     public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
 
     /**
-     * The default image with its registry, which CRI-O requires if a Kubernetes node searches several registries. To
-     * upgrade the default, write the new name here, because the released {@link #DEFAULT_IMAGE} must keep its value.
+     * The default image, including its registry. CRI-O requires the registry if a Kubernetes node searches several. To
+     * upgrade the default image, change this constant, because {@link #DEFAULT_IMAGE} is public API and must keep its
+     * value.
      */
     private static final String QUALIFIED_DEFAULT_IMAGE = "docker.io/" + DEFAULT_IMAGE;
 
@@ -307,8 +308,8 @@ public record RedisNodeSetSpec(
 
             @JsonPropertyDescription("The volume's StorageClass. The default is that of the cluster.")
             @Size(min = 1, max = 253)
-            // This rule applies only on creation. An existing set cannot fix the immutable name, and must still accept
-            // other changes.
+            // This rule applies only on creation. The name is immutable, so an existing set with an invalid one could
+            // otherwise never be edited again.
             @ValidationRule(
                     value = "oldSelf.hasValue() || self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')",
                     optionalOldSelf = true,
@@ -507,8 +508,8 @@ public record RedisNodeSetSpec(
         static final String OPERATOR_RUNS_ANY_NODE_CEL = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";
 
         /**
-         * The start of a CEL rule that checks each endpoint {@code e}, but only on creation. An existing set cannot fix
-         * its immutable endpoints, and must still accept other changes.
+         * The start of a CEL rule that checks each endpoint {@code e}, but only on creation. The endpoints are
+         * immutable, so an existing set with an invalid one could otherwise never be edited again.
          */
         private static final String EACH_ENDPOINT_ON_CREATE_CEL = "oldSelf.hasValue() || self.all(e, ";
 

@@ -45,7 +45,7 @@ public record RedisNodeSetStatus(
         nodes = nodes == null ? List.of() : List.copyOf(nodes);
     }
 
-    /** The voting state of a Redis node. */
+    /** Whether a Redis node can vote, which means that it takes part in granting leases. */
     public enum State {
         Voting,
         /** The node may have lost data. It cannot vote until every lease that it may have forgotten has expired. */
