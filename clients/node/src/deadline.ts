@@ -3,8 +3,8 @@ import { clearTimeout, now, setTimeout } from "./clock.js";
 /** Tracks when the validity of a term expires, and calls `onExpiry` when the work must be told to stop. */
 export class Deadline {
   /**
-   * The largest `validForMs` received so far, which serves as an estimate of the lease duration. The first value alone
-   * may be too short.
+   * The largest `validForMs` received so far, which serves as an estimate of the lease duration. The first grant alone
+   * would not do, because it is short if the lease was close to expiry at that time.
    */
   maxValidityMs = 0;
   #expiresAt = 0;

@@ -9,15 +9,23 @@ import { RENEWALS_PER_LEASE, Term } from "./term.js";
 import type { KeyOptions } from "./types.js";
 
 const MAX_REQUEST_WAIT_MS = 300_000;
-/** A call fails after this many leases that had expired when their response arrived. */
+/**
+ * Limits the retries after unusable grants, which had already expired when they arrived. A call fails after this many.
+ */
 const MAX_EXPIRED_GRANTS = 3;
 const MAX_KEYS_PER_CALL = 16;
 const MAX_CALLS_PER_KEY = 4;
 const MAX_MULTI_KEY_CALLS_PER_KEY = 32;
-/** Further calls send a non-waiting probe first. This also limits the concurrent probes. */
+/**
+ * With more calls in flight than this, each new call first sends a request that does not wait (a probe). This is also
+ * the limit on concurrent probes.
+ */
 const MAX_CALLS_IN_FLIGHT = 64;
 const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
-/** Names this process in each acquire request, so that the sidecar can drop its waiting requests if it freezes. */
+/**
+ * Sends the process ID with each acquire request, so that the sidecar can drop this process's waiting requests if the
+ * process freezes.
+ */
 const PID_HEADER = { "Holdfast-Pid": String(process.pid) };
 
 type QueueKind = "timedWait" | "watchHolder" | "multiKey" | "finalAttempt" | "probe";
@@ -32,12 +40,18 @@ function keysHeldByCaller(): HeldKeys {
   return heldKeysStorage.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
 }
 
-/** Whether the sidecar has refused this call's keys. The abort reason does not count, because it may be another call's `HeldError`. */
+/**
+ * Whether the error is the sidecar's response that this call's keys are held. The signal's abort reason is excluded,
+ * because it may be the `HeldError` of another call.
+ */
 function isRefusal(error: unknown, { signal }: KeyOptions): boolean {
   return error instanceof HeldError && error !== signal?.reason;
 }
 
-/** Whether the sidecar has rejected a repeated request ID, because the original request had another wait or its lease has ended. */
+/**
+ * Whether the sidecar has rejected a request for reusing the ID of an earlier one. That happens if the two specify
+ * different waits, or if the earlier one's lease has ended.
+ */
 function isDuplicateRequest(response: Response): boolean {
   return response.status === 409 && !("holder" in response);
 }
@@ -120,7 +134,10 @@ export class KeyCall {
     }
   }
 
-  /** Takes the call through the queues, and acquires its keys. After a success, `#runAndRelease` frees them in the limiter. */
+  /**
+   * Takes the call through the queues, and acquires its keys. After a success, the keys count toward the pod's limit
+   * until `#runAndRelease` has released them.
+   */
   async #acquireThroughQueues(options: KeyOptions): Promise<Acquisition> {
     const outer = keysHeldByCaller();
     const nested = this.#keyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
@@ -134,7 +151,8 @@ export class KeyCall {
     this.#holdsOtherKey = outer.length > 0;
     this.#isNonWaiting = false;
     if (options.ifAvailable) return await this.#reserveAndSend(options);
-    // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any call.
+    // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
+    // that it caches, alive while any call for these keys is running.
     const finalQueue = this.#join("finalAttempt", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
     try {
       return (await this.#waitInQueues(options)) ?? (await this.#finalAttempt(finalQueue, options));
@@ -164,8 +182,9 @@ export class KeyCall {
       }
       const [queue] = queues;
       if (!watchesHolder || !queue) return await this.#reserveAndSend(options);
-      // A call without a wait has no deadline in the queue. Instead it adopts what the calls ahead of it have found since it
-      // began: that the holder is alive, or that the sidecar is still unavailable after this call's retry deadline.
+      // A call with a zero wait has no deadline in the queue, so it reuses the outcome of the calls ahead of it. If one
+      // was refused since this call began, the holder is alive. If one failed after this call's retry deadline, the
+      // sidecar is unavailable.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
       if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwSharedError(queue.lastFailure);
       return await this.#reserveAndSend(options, queue);
@@ -176,8 +195,8 @@ export class KeyCall {
   }
 
   /**
-   * Sends one non-waiting request for a call whose wait ended in a queue, or shares the refusal of a recent one. The call
-   * cannot simply fail, because only the sidecar knows whether the key is held.
+   * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such call
+   * has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
    */
   async #finalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
@@ -266,14 +285,16 @@ export class KeyCall {
       } catch (error) {
         if (!isRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
         if (this.#lastResponse.holder) break;
-        // A refusal without a holder means split votes. Retry, or else all competing callers could give up on a free key.
+        // A refusal that names no holder means that competing callers each got a minority of the Redis nodes. Retry, or
+        // else all competing callers could give up on a free key.
         if (now() - begun >= REQUEST_TIMEOUT_MS) throw error;
       }
     }
     const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
     const [term, response] = await this.#acquireWithRetries(options, { waitFor: "vanished" });
     if (now() >= sentAt + retryAfterMs) return [term, response];
-    // The key came before the holder's lease expired, so the holder was alive, and the try must fail.
+    // The key was granted before the holder's lease could expire, so a live holder has released it. A call with
+    // ifAvailable must fail in that case.
     await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
     throw new HeldError(detail);
   }
@@ -291,7 +312,8 @@ export class KeyCall {
       else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
-      // A refusal of a repeated try is final, because a new request could take the key on its holder's release.
+      // After a lost response, a refusal normally leads to a new request. With ifAvailable it is final, because a new
+      // request could get the key when its holder releases it, and that call must not wait for a release.
       const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaiting || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {
@@ -328,18 +350,23 @@ export class KeyCall {
   }
 
   /**
-   * Fetches the lease of a request whose response was lost, without waiting again. It repeats the request ID without a wait.
-   * If the sidecar rejects that as a duplicate, it responds to the original request at once.
+   * Fetches the lease of a request whose response was lost, without waiting again. It sends the same request ID with no
+   * wait. If the sidecar rejects that as a duplicate, this repeats the original request, to which the sidecar then
+   * responds at once.
    */
   async #recoverLease(signal?: AbortSignal): Promise<Response> {
     const response = await this.#sendWithLivenessChecks({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
     return isDuplicateRequest(response) ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : response;
   }
 
-  /** Cancels an aborted request in the sidecar, and releases its lease if it has one. Node may already have read the grant and dropped it. */
+  /**
+   * Cancels an aborted request in the sidecar, and releases its lease if it has one. Closing the connection is not
+   * enough, because Node.js may already have received the grant and discarded it.
+   */
   async #cancelRequest(): Promise<void> {
     let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL_HEADER]);
-    // An older sidecar ignores the header. It responds to the original request at once if that has a lease.
+    // An older sidecar ignores the cancel header, and rejects the request as a duplicate. In that case, repeat the
+    // original request, which returns its lease at once if it has one.
     if (isDuplicateRequest(response)) response = await this.#sidecar.send(["POST", this.#path, this.#requestBody], 1000);
     if (response.leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${response.leaseId}`]);
   }

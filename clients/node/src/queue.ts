@@ -11,11 +11,14 @@ import { Sleeper } from "./sleeper.js";
 const MAX_POD_KEYS = 1000;
 /** The part of `MAX_POD_KEYS` that is kept for calls with `ifAvailable` and for callers that hold another key. */
 const RESERVED_POD_KEYS = 100;
-/** The size of the pool of extra permits from which all key queues grow. */
+/** The total number of extra permits that busy key queues can borrow, to send more calls at once. */
 const MAX_SHARED_PERMITS = 256;
-/** The part of `MAX_SHARED_PERMITS` that is kept for multi-key calls, so that they seldom wait for a key that they do not need. */
+/**
+ * How many of the shared permits only multi-key calls may take. With more permits in a queue, a multi-key call is less
+ * often stuck behind a call that waits for an unrelated key.
+ */
 const MULTI_KEY_ONLY_PERMITS = 64;
-/** With this many cancellations in flight, no further regular call is admitted. */
+/** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
 const MAX_PENDING_CANCELLATIONS = 4;
 /** A longer wait is split into several sleeps, because `setTimeout` fires at once if its delay overflows. */
 const MAX_SLEEP_MS = 3_600_000;
@@ -27,7 +30,10 @@ export interface FailedOutcome {
   readonly endedAt: number;
 }
 
-/** Waits until another call admits the sleeper by removing it from `waiters`. Returns false after a timeout or an abort. */
+/**
+ * Waits until another call removes the sleeper from `waiters`, which means that it may proceed. Returns false after a
+ * timeout or an abort.
+ */
 async function awaitRemoval(waiters: Set<Sleeper> | Map<Sleeper, number>, sleeper: Sleeper, deadline: number, signal?: AbortSignal): Promise<boolean> {
   while (waiters.has(sleeper) && now() < deadline && !signal?.aborted) await sleeper.sleep(Math.min(deadline - now(), MAX_SLEEP_MS), signal);
   return !waiters.delete(sleeper);
@@ -76,7 +82,9 @@ export class CallLimiter {
   readonly #regularWaiters = new Map<Sleeper, number>();
   /** How many keys are held, or requested from the sidecar. */
   #admittedKeys = 0;
-  /** The admitted keys, plus the keys of the calls that wait in `reserveKeys`. */
+  /**
+   * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in `reserveKeys`.
+   */
   #admittedOrWaitingKeys = 0;
   #pendingCancellations = 0;
   #sharedPermits = 0;
@@ -109,13 +117,14 @@ export class CallLimiter {
   }
 
   /**
-   * Waits until the call's keys fit into the pod's limit. A call with priority goes first, and may use the reserved keys.
-   * Call `freeKeys` afterwards, unless this rejects.
+   * Waits until the call's keys fit into the pod's limit. A call with priority goes first, and may use the keys that
+   * are set aside for such calls. Call `freeKeys` afterwards, unless this rejects.
    */
   async reserveKeys(keys: number, hasPriority: boolean, deadline: number, signal?: AbortSignal): Promise<void> {
     this.#admittedOrWaitingKeys += keys;
     if (!hasPriority && this.#admittedKeys + keys > MAX_POD_KEYS - RESERVED_POD_KEYS && this.#admittedOrWaitingKeys <= MAX_POD_KEYS) {
-      // A regular call may use the reserved keys too, if all calls still fit into the pod's limit after a short delay.
+      // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly, and the
+      // keys of all calls must then still fit into the pod's limit.
       await new Sleeper().sleep(RETRY_DELAY_MS, signal);
       hasPriority = this.#admittedOrWaitingKeys <= MAX_POD_KEYS;
     }
@@ -130,7 +139,7 @@ export class CallLimiter {
 
   /**
    * Runs `cancelRequest`, and counts it and its keys until it resolves. A cancellation costs the sidecar more than an
-   * acquisition, so too many pending ones hold up further calls.
+   * acquisition, so regular calls wait while too many are pending.
    */
   async trackCancellation(keys: number, cancelRequest: () => Promise<void>): Promise<void> {
     this.#pendingCancellations++;
@@ -147,7 +156,10 @@ export class CallLimiter {
     this.#admitWaiters();
   }
 
-  /** Returns a random backoff that grows with the admitted keys, so that all calls together retry about a thousand times a second at most. */
+  /**
+   * Returns a random backoff that grows with the number of keys that are held or requested, so that all calls together
+   * retry about a thousand times a second at most.
+   */
   retryDelayMs(): number {
     return Math.max(RETRY_DELAY_MS, this.#admittedKeys) * (0.5 + Math.random());
   }
@@ -156,7 +168,9 @@ export class CallLimiter {
     if (this.#admitInOrder(this.#priorityWaiters, MAX_POD_KEYS) && this.#pendingCancellations < MAX_PENDING_CANCELLATIONS) this.#admitInOrder(this.#regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
   }
 
-  /** Admits waiters in FIFO order while their keys fit into the limit. Returns whether no waiter is left. */
+  /**
+   * Lets waiting calls proceed in FIFO order while their keys fit into the limit. Returns whether no waiter is left.
+   */
   #admitInOrder(waiters: Map<Sleeper, number>, limit: number): boolean {
     for (const [sleeper, keys] of waiters) {
       if (this.#admittedKeys + keys > limit) return false;

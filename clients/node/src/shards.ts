@@ -27,7 +27,8 @@ export class ShardRunner {
 
   async run(signal?: AbortSignal): Promise<never> {
     const { worker } = this;
-    // Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
+    // Verify first that the lock has mode Shards. If it had mode Leader, a poll with a worker ID could make this call
+    // the leader.
     await worker.sidecar.readLockState(worker.lock, "Shards", signal);
     try {
       for (;;) {

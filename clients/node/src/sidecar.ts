@@ -16,7 +16,8 @@ const openEventStreams = new Set<ClientRequest>();
 
 /**
  * Tells the sidecar that this process is exiting cleanly, by writing a blank line to each event stream. Otherwise the
- * sidecar would count a recycled process as a crash. An `exit` listener cannot do more than this synchronous write.
+ * sidecar would count a planned restart of the process as a crash. An `exit` listener cannot do more than this
+ * synchronous write.
  */
 function announceExit(code: number): void {
   if (code === 0) for (const stream of openEventStreams) stream.socket?.write("\r\n");
@@ -185,7 +186,7 @@ export function isRetryable({ status }: Response): boolean {
 export function errorOf(response: Response): HoldfastError {
   const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
   if (isRetryable(response)) return new UnavailableError(detail);
-  // Sidecars up to 0.0.4 send no code.
+  // Sidecars up to 0.0.4 send no error code, so the detail text is checked too.
   const isOld = response.code === "NoSuchPath" || detail.startsWith("no such path");
   return new HoldfastError(isOld ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);
 }

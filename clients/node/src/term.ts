@@ -11,8 +11,8 @@ export const RENEWALS_PER_LEASE = 3;
 /** The fallback poll rate for older sidecars, whose responses have no `pollAfterMs`. */
 export const POLLS_PER_LEASE = 10;
 /**
- * How long work may keep running after its validity has expired before a warning is logged. After a process pause, the
- * lease has already expired when the work first has a chance to notice.
+ * How long work may keep running after its validity has expired before a warning is logged. Without this delay, work
+ * that resumes after a process pause would cause the warning before it could notice the abort.
  */
 const OVERRUN_GRACE_PERIOD_MS = 1000;
 const HANDING_OVER_REASON = "this pod is handing over";
@@ -83,7 +83,8 @@ export class Term {
   }
 
   /**
-   * Returns the error if the lease is lost, and otherwise `undefined`. Marks it as lost if the work time has run out.
+   * Returns the error if the lease is lost, and otherwise `undefined`. Also marks the lease as lost if it is about to
+   * expire, so that the work must stop.
    */
   checkLoss(): LeaseLostError | undefined {
     if (!this.#lossError && this.#deadline.workTimeLeftMs() <= 0) this.#markLost(this.#deadline.expiryReason());

@@ -84,8 +84,8 @@ export class Worker {
   }
 
   /**
-   * Records the term's fencing token, and returns whether work may start under it. Each token is admitted only once:
-   * the resign request for a used token may still be in flight, and would release the lock while new work runs.
+   * Records the term's fencing token, and returns whether work may start under it. Work starts only once per token: the
+   * resign request for a used token may still be in flight, and would release the lock while new work runs.
    */
   admitTerm(shard: number, term: Term): boolean {
     const isNew = this.lockState.lastTokens.get(shard) !== term.token;
