@@ -44,19 +44,19 @@ export class Deadline {
     const left = this.workTimeLeftMs();
     const isOverdue = left <= this.maxValidityMs / 2;
     const delay = Math.max(0, isOverdue ? Math.min(left, this.maxValidityMs / 20) : left - this.maxValidityMs / 2);
-    this.#accumulatedStallMs = isOverdue ? this.#stallTimeMs() : 0;
+    this.#accumulatedStallMs = isOverdue ? this.#totalStallMs() : 0;
     this.#timerDueAt = now() + delay;
     clearTimeout(this.#expiryTimer);
     this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), delay);
   }
 
   /** Returns how long this process has been stalled since renewals became overdue. */
-  #stallTimeMs(): number {
+  #totalStallMs(): number {
     return this.#accumulatedStallMs + Math.max(0, now() - this.#timerDueAt);
   }
 
   expiryReason(): string {
-    const stallMs = this.#stallTimeMs();
+    const stallMs = this.#totalStallMs();
     if (stallMs <= this.maxValidityMs / 4) return "the sidecar or most Redis nodes did not respond in time, or maxHold is over";
     const advice = "move blocking calls off the event loop, or give the process more CPU";
     return `this process was blocked or paused for at least ${(stallMs / 1000).toFixed(1)} s, so it could not renew the lease; ${advice}`;

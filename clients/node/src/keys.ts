@@ -14,8 +14,8 @@ const MAX_REQUEST_WAIT_MS = 300_000;
  */
 const MAX_EXPIRED_GRANTS = 3;
 const MAX_KEYS_PER_CALL = 16;
-const MAX_CALLS_PER_KEY = 4;
-const MAX_MULTI_KEY_CALLS_PER_KEY = 32;
+const MAX_CONCURRENT_CALLS_PER_KEY = 4;
+const MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32;
 /**
  * With more calls in flight than this, each new call first sends a request that does not wait (a probe). This is also
  * the limit on concurrent probes.
@@ -60,10 +60,10 @@ function isDuplicateRequest(response: Response): boolean {
 export class KeyCall {
   readonly #sidecar: Sidecar;
   readonly #lock: string;
-  readonly #name: string;
-  readonly #path: string;
-  readonly #keyIds: string[];
-  readonly #keys: string[] | undefined;
+  readonly #leaseName: string;
+  readonly #acquirePath: string;
+  readonly #qualifiedKeyIds: string[];
+  readonly #multiKeyNames: string[] | undefined;
   readonly #limiter: CallLimiter;
   /** How many keys the call counts toward the pod's limit. It is capped, so that a call with too many reaches the sidecar, which rejects it. */
   readonly #keyCount: number;
@@ -71,7 +71,7 @@ export class KeyCall {
   /** Whether the call comes from work that holds another key. */
   #holdsOtherKey = false;
   /** Whether the current request is a probe or a final attempt, which does not wait and is not repeated after a refusal. */
-  #isNonWaiting = false;
+  #isNonWaitingRequest = false;
   #requestId = "";
   #requestBody = {};
   #lastResponse: Response = { status: 0, sentAt: 0 };
@@ -80,12 +80,12 @@ export class KeyCall {
     const isOne = typeof names === "string";
     this.#sidecar = sidecar;
     this.#lock = lock;
-    this.#name = `${lock}/${String(names)}`;
-    this.#path = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
-    this.#keyIds = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
-    this.#keys = isOne ? undefined : names;
+    this.#leaseName = `${lock}/${String(names)}`;
+    this.#acquirePath = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
+    this.#qualifiedKeyIds = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
+    this.#multiKeyNames = isOne ? undefined : names;
     this.#limiter = CallLimiter.forUrl(sidecar.url);
-    this.#keyCount = Math.min(this.#keyIds.length, MAX_KEYS_PER_CALL);
+    this.#keyCount = Math.min(this.#qualifiedKeyIds.length, MAX_KEYS_PER_CALL);
   }
 
   async run<T>(options: KeyOptions, work: KeyWork<T>): Promise<T> {
@@ -100,14 +100,14 @@ export class KeyCall {
       });
       if (acquired) {
         // A response names a slot only if the lock has several holders.
-        await this.#runAndRelease(acquired, options, acquired[1].slot === undefined ? work : () => this.#refuseSeveralHolders());
+        await this.#runAndRelease(acquired, options, acquired[1].slot === undefined ? work : () => this.#throwSeveralHoldersError());
         return true;
       }
       if (this.#lastResponse.keptForMs) return false;
     }
   }
 
-  #refuseSeveralHolders(): never {
+  #throwSeveralHoldersError(): never {
     throw new HoldfastError(
       `once needs a lock with holders: 1, but ${this.#lock} allows several holders, so the work could run in several pods; ` +
         "give the work a separate lock",
@@ -118,7 +118,7 @@ export class KeyCall {
     const path = `/v1/leases/${response.leaseId}`;
     const renew = (): void => void term.renewUntilLost(["POST", `${path}/renew`]);
     const timer = setTimeout(renew, term.refreshIntervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
-    const outer = [...keysHeldByCaller(), { ids: response.slot === undefined ? this.#keyIds : [], term }];
+    const outer = [...keysHeldByCaller(), { ids: response.slot === undefined ? this.#qualifiedKeyIds : [], term }];
     let query = "";
     try {
       const result = await term.runAndRejectIfLost(() => heldKeysStorage.run(outer, work, term, response));
@@ -129,7 +129,7 @@ export class KeyCall {
       const isConfirmed = await term.release(["DELETE", path + query]);
       this.#limiter.freeKeys(this.#keyCount);
       if (!isConfirmed && query) {
-        console.warn(`holdfast: ${this.#name} is done, but the sidecar did not save that, so it may run again`);
+        console.warn(`holdfast: ${this.#leaseName} is done, but the sidecar did not save that, so it may run again`);
       }
     }
   }
@@ -140,7 +140,7 @@ export class KeyCall {
    */
   async #acquireThroughQueues(options: KeyOptions): Promise<Acquisition> {
     const outer = keysHeldByCaller();
-    const nested = this.#keyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
+    const nested = this.#qualifiedKeyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
     if (nested) {
       throw new NestedError(
         `the caller holds ${nested}; pass its lease to the inner work, or, if the work does not await this call, as with an ` +
@@ -149,30 +149,30 @@ export class KeyCall {
     }
     this.#startedAt = now();
     this.#holdsOtherKey = outer.length > 0;
-    this.#isNonWaiting = false;
+    this.#isNonWaitingRequest = false;
     if (options.ifAvailable) return await this.#reserveAndSend(options);
     // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
     // that it caches, alive while any call for these keys is running.
-    const finalQueue = this.#join("finalAttempt", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
+    const finalQueue = this.#joinQueue("finalAttempt", JSON.stringify(this.#qualifiedKeyIds), MAX_CONCURRENT_CALLS_PER_KEY);
     try {
-      return (await this.#waitInQueues(options)) ?? (await this.#finalAttempt(finalQueue, options));
+      return (await this.#waitInQueues(options)) ?? (await this.#makeFinalAttempt(finalQueue, options));
     } finally {
       this.#limiter.leave(finalQueue);
     }
   }
 
   /** Joins this call's queue of one kind for one key. Callers that hold another key have their own queues, to avoid deadlocks. */
-  #join(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
+  #joinQueue(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
     return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "multiKey");
   }
 
   /** Takes a permit from the queue of each key, and then sends the call. Returns undefined if the wait ends first. */
   async #waitInQueues(options: KeyOptions): Promise<Acquisition | undefined> {
     const { waitMs = 0, signal } = options;
-    const watchesHolder = waitMs === 0 && !this.#keys;
+    const watchesHolder = waitMs === 0 && !this.#multiKeyNames;
     // The keys are sorted, so multi-key calls cannot deadlock on permits.
-    const queues = [...this.#keyIds].sort().map((id) =>
-      this.#keys ? this.#join("multiKey", id, 1, MAX_MULTI_KEY_CALLS_PER_KEY) : this.#join(watchesHolder ? "watchHolder" : "timedWait", id, 1, MAX_CALLS_PER_KEY),
+    const queues = [...this.#qualifiedKeyIds].sort().map((id) =>
+      this.#multiKeyNames ? this.#joinQueue("multiKey", id, 1, MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY) : this.#joinQueue(watchesHolder ? "watchHolder" : "timedWait", id, 1, MAX_CONCURRENT_CALLS_PER_KEY),
     );
     const withPermit: KeyQueue[] = [];
     try {
@@ -198,13 +198,13 @@ export class KeyCall {
    * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such call
    * has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
    */
-  async #finalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
+  async #makeFinalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
     if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
     try {
       const refusal = finalQueue.lastRefusal;
       if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwSharedError(refusal);
-      this.#isNonWaiting = true;
+      this.#isNonWaitingRequest = true;
       return await this.#reserveAndSend(options, finalQueue);
     } finally {
       finalQueue.releasePermit();
@@ -254,18 +254,18 @@ export class KeyCall {
 
   /** Sends a non-waiting request. Returns undefined if it was refused and the call must send its waiting request. */
   async #sendProbe(options: KeyOptions): Promise<Acquisition | undefined> {
-    const isFinalAttempt = this.#isNonWaiting;
-    const queue = this.#join("probe", "", MAX_CALLS_IN_FLIGHT);
+    const isFinalAttempt = this.#isNonWaitingRequest;
+    const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT);
     const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
     try {
       if (!hasPermit) throw overloadError(options.signal);
-      this.#isNonWaiting = true;
+      this.#isNonWaitingRequest = true;
       return await this.#acquireWithRetries(options);
     } catch (error) {
       if (isFinalAttempt || !isRefusal(error, options)) throw error;
       return undefined;
     } finally {
-      this.#isNonWaiting = isFinalAttempt;
+      this.#isNonWaitingRequest = isFinalAttempt;
       if (hasPermit) queue.releasePermit();
       this.#limiter.leave(queue);
     }
@@ -314,10 +314,10 @@ export class KeyCall {
       const elapsed = now() - this.#startedAt;
       // After a lost response, a refusal normally leads to a new request. With ifAvailable it is final, because a new
       // request could get the key when its holder releases it, and that call must not wait for a release.
-      const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaiting || elapsed >= waitMs);
+      const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {
-        const term = new Term(this.#sidecar, this.#name, response, response.sentAt, signal);
+        const term = new Term(this.#sidecar, this.#leaseName, response, response.sentAt, signal);
         if (term.mayWork()) return [term, response];
         await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
         if (++expiredGrants === MAX_EXPIRED_GRANTS) {
@@ -336,17 +336,17 @@ export class KeyCall {
   }
 
   #sendNewRequest(waitMs: number, signal?: AbortSignal, waitFields?: object): Promise<Response> {
-    const left = this.#isNonWaiting ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_REQUEST_WAIT_MS));
+    const left = this.#isNonWaitingRequest ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_REQUEST_WAIT_MS));
     const requestId = (this.#requestId = randomUUID());
-    const keys = this.#keys;
-    const watchesHolder = waitMs === 0 && !keys && !this.#isNonWaiting;
+    const keys = this.#multiKeyNames;
+    const watchesHolder = waitMs === 0 && !keys && !this.#isNonWaitingRequest;
     this.#requestBody = { requestId, keys, ...(waitFields ?? (watchesHolder ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
     return this.#sendWithLivenessChecks(this.#requestBody, left, signal);
   }
 
   /** Sends an acquire request, and waits for as long as the sidecar responds to pings, because lockDelay may add minutes to the wait. */
   #sendWithLivenessChecks(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
-    return this.#sidecar.send(["POST", this.#path, body, PID_HEADER], waitMs + PING_TIMEOUT_MS, signal, true);
+    return this.#sidecar.send(["POST", this.#acquirePath, body, PID_HEADER], waitMs + PING_TIMEOUT_MS, signal, true);
   }
 
   /**
@@ -355,7 +355,7 @@ export class KeyCall {
    * responds at once.
    */
   async #recoverLease(signal?: AbortSignal): Promise<Response> {
-    const response = await this.#sendWithLivenessChecks({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
+    const response = await this.#sendWithLivenessChecks({ keys: this.#multiKeyNames, requestId: this.#requestId }, 0, signal);
     return isDuplicateRequest(response) ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : response;
   }
 
@@ -364,10 +364,10 @@ export class KeyCall {
    * enough, because Node.js may already have received the grant and discarded it.
    */
   async #cancelRequest(): Promise<void> {
-    let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL_HEADER]);
+    let response = await this.#sidecar.send(["POST", this.#acquirePath, { keys: this.#multiKeyNames, requestId: this.#requestId }, CANCEL_HEADER]);
     // An older sidecar ignores the cancel header, and rejects the request as a duplicate. In that case, repeat the
     // original request, which returns its lease at once if it has one.
-    if (isDuplicateRequest(response)) response = await this.#sidecar.send(["POST", this.#path, this.#requestBody], 1000);
+    if (isDuplicateRequest(response)) response = await this.#sidecar.send(["POST", this.#acquirePath, this.#requestBody], 1000);
     if (response.leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${response.leaseId}`]);
   }
 }

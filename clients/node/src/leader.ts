@@ -40,7 +40,7 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
       term.logStopReason(error);
     } finally {
       polling.abort();
-      await term.release(worker.resignRequest({ fencingToken: term.token }));
+      await term.release(worker.newResignRequest({ fencingToken: term.token }));
     }
     await new Sleeper().sleep(RETRY_DELAY_MS, signal);
   }

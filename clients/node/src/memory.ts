@@ -21,7 +21,7 @@ const GONE_RESPONSE: Response = [410, { detail: "the test has taken the lease aw
  * The last fencing token issued. It is seeded from the clock, so that tokens exceed any that earlier test runs stored
  * in a database.
  */
-let lastToken = Date.now() * 1000;
+let lastFencingToken = Date.now() * 1000;
 
 type Response = [status: number, body: object];
 
@@ -34,7 +34,7 @@ export interface RequestBody {
 }
 
 class Holder {
-  readonly token = ++lastToken;
+  readonly token = ++lastFencingToken;
   expiresAt = Infinity;
   isHandingOver = false;
 
@@ -54,9 +54,9 @@ class LockState {
   /** The current holders, by Mutex key or shard number. A leader uses the empty string. */
   readonly holders = new Map<string, Holder>();
   /** For keys that were released with `keepFor`, the time until which they cannot be acquired. */
-  readonly keptUntil = new Map<string, number>();
+  readonly keepForEndByKey = new Map<string, number>();
   /** The time of each worker's last poll, by worker ID, in the order in which the workers arrived. */
-  readonly lastPolls = new Map<string, number>();
+  readonly lastPollTimeByWorker = new Map<string, number>();
 
   /** @param slotKeys the keys in `holders` that workers compete for: the shard numbers, or "" for a leader */
   constructor(
@@ -71,19 +71,19 @@ class LockState {
 
 /** The lock state and the request handling that all fake sidecars of one `InMemoryLocks` share. */
 export class LockStore {
-  readonly #locks = new Map<string, LockState>();
+  readonly #locksByName = new Map<string, LockState>();
   /** The IDs of requests that may no longer acquire or renew a key. */
-  readonly #endedRequests = new Set<string>();
+  readonly #endedRequestIds = new Set<string>();
 
   #getOrCreateLock(name: string, mode: "Mutex" | "Leader"): LockState {
-    const lock = this.#locks.get(name) ?? new LockState(mode);
-    this.#locks.set(name, lock);
+    const lock = this.#locksByName.get(name) ?? new LockState(mode);
+    this.#locksByName.set(name, lock);
     return lock;
   }
 
   declareShards(name: string, shards: number): void {
-    if (this.#locks.has(name)) throw new HoldfastError(`${name} is in use; declare each lock once, before its first call`);
-    this.#locks.set(name, new LockState("Shards", [...Array(shards).keys()].map(String)));
+    if (this.#locksByName.has(name)) throw new HoldfastError(`${name} is in use; declare each lock once, before its first call`);
+    this.#locksByName.set(name, new LockState("Shards", [...Array(shards).keys()].map(String)));
   }
 
   hold(name: string, key: string): void {
@@ -94,16 +94,16 @@ export class LockStore {
   }
 
   revoke(name: string, key: string): void {
-    const lock = this.#locks.get(name);
-    for (const part of key ? [key] : [...(lock?.holders.keys() ?? []), ...(lock?.keptUntil.keys() ?? [])]) {
-      this.#endedRequests.add(lock?.holders.get(part)?.id ?? ""); // Losing one key ends the whole multi-key lease.
+    const lock = this.#locksByName.get(name);
+    for (const part of key ? [key] : [...(lock?.holders.keys() ?? []), ...(lock?.keepForEndByKey.keys() ?? [])]) {
+      this.#endedRequestIds.add(lock?.holders.get(part)?.id ?? ""); // Losing one key ends the whole multi-key lease.
       lock?.holders.delete(part);
-      lock?.keptUntil.delete(part);
+      lock?.keepForEndByKey.delete(part);
     }
   }
 
   handOver(name: string, test: (holder: Holder) => boolean = () => true): void {
-    for (const holder of this.#locks.get(name)?.holders.values() ?? []) holder.isHandingOver ||= test(holder);
+    for (const holder of this.#locksByName.get(name)?.holders.values() ?? []) holder.isHandingOver ||= test(holder);
   }
 
   async serve(pod: object, method: string, target: string, headers: IncomingHttpHeaders, body: RequestBody): Promise<Response> {
@@ -121,11 +121,11 @@ export class LockStore {
       case "DELETE leases":
         return this.#release(name!, parseInt(query.get("keepFor") ?? "0"));
       case "GET leases": {
-        const holders = this.#locks.get(query.get("lock") ?? "")?.holders ?? [];
+        const holders = this.#locksByName.get(query.get("lock") ?? "")?.holders ?? [];
         return [200, { leases: [...holders].map(([key, { token }]) => ({ key, fencingToken: token })) }];
       }
       case "GET locks": {
-        const hasShards = this.#locks.get(name!)?.mode === "Shards";
+        const hasShards = this.#locksByName.get(name!)?.mode === "Shards";
         if (hasShards && query.has("until")) return [400, { detail: `${name} has mode Shards, and no leader` }];
         return this.#poll(pod, name!, worker, hasShards ? !query.has("more") : !headers["holdfast-tokens"]);
       }
@@ -137,40 +137,40 @@ export class LockStore {
   }
 
   #removeExpiredHolders(): void {
-    for (const lock of this.#locks.values()) lock.removeHoldersIf(({ expiresAt }) => expiresAt <= now());
+    for (const lock of this.#locksByName.values()) lock.removeHoldersIf(({ expiresAt }) => expiresAt <= now());
   }
 
   async #acquire(pod: object, name: string, keys: string[], { requestId: id = "", wait = "0", waitFor }: RequestBody): Promise<Response> {
-    const { mode, holders, keptUntil } = this.#getOrCreateLock(name, "Mutex");
+    const { mode, holders, keepForEndByKey } = this.#getOrCreateLock(name, "Mutex");
     if (mode !== "Mutex") return [404, { detail: `${name} has mode ${mode}, and no keys` }];
     if (keys.length < 1 || keys.length > MAX_KEYS_PER_REQUEST) return [400, { detail: `the request names ${keys.length} keys; allowed: 1 to ${MAX_KEYS_PER_REQUEST}` }];
     const startedAt = now();
-    while (!this.#endedRequests.has(id) && this.#keysHeldBy(id).length === 0) {
+    while (!this.#endedRequestIds.has(id) && this.#keysHeldBy(id).length === 0) {
       const holder = keys.map((key) => holders.get(key)).find(Boolean);
-      const keptForMs = Math.ceil(Math.max(0, ...keys.map((key) => (keptUntil.get(key) ?? 0) - now())));
+      const keptForMs = Math.ceil(Math.max(0, ...keys.map((key) => (keepForEndByKey.get(key) ?? 0) - now())));
       if (!holder && keptForMs === 0) {
         for (const key of keys) holders.set(key, new Holder(id, pod));
       } else if (now() - startedAt >= (waitFor === "vanished" && holder?.id ? MAX_ACQUIRE_WAIT_MS : Math.min(parseInt(wait), MAX_ACQUIRE_WAIT_MS))) {
-        this.#endedRequests.add(id);
+        this.#endedRequestIds.add(id);
         return [409, { detail: "another caller holds the key", holder: null, keptForMs }];
       } else {
         await new Sleeper().sleep(5);
         this.#removeExpiredHolders();
       }
     }
-    if (this.#endedRequests.has(id)) return [409, { detail: "this request has ended" }];
+    if (this.#endedRequestIds.has(id)) return [409, { detail: "this request has ended" }];
     return [200, { ...this.#renew(id)[1], waitedMs: Math.floor(now() - startedAt) }];
   }
 
   #keysHeldBy(id: string): [key: string, holder: Holder, lock: LockState][] {
-    return [...this.#locks.values()].flatMap((lock) =>
+    return [...this.#locksByName.values()].flatMap((lock) =>
       [...lock.holders].filter(([, holder]) => holder.id === id).map(([key, holder]): [string, Holder, LockState] => [key, holder, lock]),
     );
   }
 
   #renew(leaseId: string): Response {
     const keys = this.#keysHeldBy(leaseId);
-    if (keys.length === 0 || this.#endedRequests.has(leaseId)) return GONE_RESPONSE;
+    if (keys.length === 0 || this.#endedRequestIds.has(leaseId)) return GONE_RESPONSE;
     const [grant] = keys.map(([, holder]) => holder.renew());
     const fencingTokens = Object.fromEntries(keys.map(([key, { token }]) => [key, token]));
     return [200, { ...grant, ...(keys.length > 1 && { fencingToken: 0 }), leaseId, fencingTokens, pollAfterMs }];
@@ -178,10 +178,10 @@ export class LockStore {
 
   #release(leaseId: string, keepForMs: number): Response {
     const keys = this.#keysHeldBy(leaseId);
-    this.#endedRequests.add(leaseId);
+    this.#endedRequestIds.add(leaseId);
     for (const [key, , lock] of keys) {
       lock.holders.delete(key);
-      lock.keptUntil.set(key, now() + keepForMs);
+      lock.keepForEndByKey.set(key, now() + keepForMs);
     }
     return keys.length > 0 ? [200, {}] : GONE_RESPONSE;
   }
@@ -191,12 +191,12 @@ export class LockStore {
    * leadership to the first one. The worker only gets new grants if `wantsMore` is true.
    */
   #poll(pod: object, name: string, worker: string, wantsMore: boolean): Response {
-    if (!worker && !this.#locks.has(name)) return [404, { detail: `${name} has no shards; call declareShards("${name}", 16) first` }];
-    const { mode, slotKeys, holders, lastPolls } = this.#getOrCreateLock(name, "Leader");
+    if (!worker && !this.#locksByName.has(name)) return [404, { detail: `${name} has no shards; call declareShards("${name}", 16) first` }];
+    const { mode, slotKeys, holders, lastPollTimeByWorker } = this.#getOrCreateLock(name, "Leader");
     if (mode === "Mutex" || !worker) return [200, { mode }];
-    for (const [id, at] of lastPolls) if (now() - at > WORKER_TIMEOUT_MS[mode]) lastPolls.delete(id);
-    if (wantsMore) lastPolls.set(worker, now());
-    const order = [...lastPolls.keys()];
+    for (const [id, at] of lastPollTimeByWorker) if (now() - at > WORKER_TIMEOUT_MS[mode]) lastPollTimeByWorker.delete(id);
+    if (wantsMore) lastPollTimeByWorker.set(worker, now());
+    const order = [...lastPollTimeByWorker.keys()];
     const grants = slotKeys.flatMap((part, shard) => {
       const isAssigned = order[shard % order.length] === worker;
       if (isAssigned && wantsMore && !holders.has(part)) holders.set(part, new Holder(worker, pod));
@@ -206,7 +206,7 @@ export class LockStore {
       return [{ ...holder.renew(), shard, shardSelector: shardSelector(shard, slotKeys.length) }];
     });
     if (mode === "Leader") {
-      if (grants.length > 0) lastPolls.delete(worker); // After this term, the worker rejoins at the back of the queue.
+      if (grants.length > 0) lastPollTimeByWorker.delete(worker); // After this term, the worker rejoins at the back of the queue.
       return [200, { mode, pollAfterMs, ...grants[0] }];
     }
     const [shards, leaving] = [false, true].map((leaves) => grants.filter(({ handingOver }) => handingOver === leaves));
@@ -215,9 +215,9 @@ export class LockStore {
 
   #resign(pod: object, name: string, worker: string, token?: number): Response {
     if (token) {
-      this.#locks.get(name)?.removeHoldersIf((holder) => holder.token === token);
+      this.#locksByName.get(name)?.removeHoldersIf((holder) => holder.token === token);
     } else {
-      this.#locks.get(name)?.lastPolls.delete(worker);
+      this.#locksByName.get(name)?.lastPollTimeByWorker.delete(worker);
       this.handOver(name, (holder) => holder.pod === pod && [holder.id, ""].includes(worker));
     }
     return this.#poll(pod, name, worker, false);

@@ -25,26 +25,26 @@ interface BatchedPoll {
  * request costs the sidecar far more than one more poll within it.
  */
 export class PollBatcher {
-  static readonly #byUrl = new Map<string, PollBatcher>();
+  static readonly #batchersByUrl = new Map<string, PollBatcher>();
 
-  readonly #path = `/v1/processes/${randomUUID()}`;
+  readonly #processPath = `/v1/processes/${randomUUID()}`;
   /** The sleeper of each registered worker, by lock name. Events from the sidecar wake them. */
-  readonly #sleepers = new Map<string, Sleeper>();
-  readonly #pending = new Map<BatchedPoll, (response?: Response) => void>();
+  readonly #sleepersByLock = new Map<string, Sleeper>();
+  readonly #resolversByPendingPoll = new Map<BatchedPoll, (response?: Response) => void>();
   readonly #closeController = new AbortController();
   /** "alone" until a second worker joins, "shared" while batching, and "refused" if the sidecar is too old for it. */
-  #state: "alone" | "shared" | "refused" = "alone";
+  #batchingState: "alone" | "shared" | "refused" = "alone";
   #isSending = false;
 
   private constructor(private readonly sidecar: Sidecar) {}
 
   /** Registers a worker with the batcher of its sidecar, and returns that batcher. */
   static join(sidecar: Sidecar, lock: string, sleeper: Sleeper): PollBatcher {
-    const batcher = PollBatcher.#byUrl.get(sidecar.url) ?? new PollBatcher(sidecar);
-    PollBatcher.#byUrl.set(sidecar.url, batcher);
-    if (batcher.#sleepers.set(lock, sleeper).size > 1 && batcher.#state === "alone") {
-      batcher.#state = "shared";
-      void sidecar.streamEvents(["GET", `${batcher.#path}/events`], () => batcher.isBatching, (data) => batcher.#onEvent(data), batcher.#closeController.signal);
+    const batcher = PollBatcher.#batchersByUrl.get(sidecar.url) ?? new PollBatcher(sidecar);
+    PollBatcher.#batchersByUrl.set(sidecar.url, batcher);
+    if (batcher.#sleepersByLock.set(lock, sleeper).size > 1 && batcher.#batchingState === "alone") {
+      batcher.#batchingState = "shared";
+      void sidecar.streamEvents(["GET", `${batcher.#processPath}/events`], () => batcher.isBatching, (data) => batcher.#onEvent(data), batcher.#closeController.signal);
     }
     return batcher;
   }
@@ -54,10 +54,10 @@ export class PollBatcher {
    * event stream, because the sidecar treats that as proof that the work of all workers has stopped.
    */
   leave(lock: string, worker: string): void {
-    this.#sleepers.delete(lock);
-    if (this.#sleepers.size === 0) {
-      PollBatcher.#byUrl.delete(this.sidecar.url);
-      this.#pending.clear();
+    this.#sleepersByLock.delete(lock);
+    if (this.#sleepersByLock.size === 0) {
+      PollBatcher.#batchersByUrl.delete(this.sidecar.url);
+      this.#resolversByPendingPoll.clear();
       this.#closeController.abort();
     } else if (this.isBatching) {
       void this.poll({ lock, worker, ended: true });
@@ -65,13 +65,13 @@ export class PollBatcher {
   }
 
   get isBatching(): boolean {
-    return this.#state === "shared";
+    return this.#batchingState === "shared";
   }
 
   /** Wakes the workers of the locks that a sidecar event lists, or all workers if it lists none. */
   #onEvent(data: string): void {
     const namesAny = data.includes('"locks":["');
-    for (const [lock, sleeper] of this.#sleepers) if (!namesAny || data.includes(`"${lock}"`)) sleeper.wake();
+    for (const [lock, sleeper] of this.#sleepersByLock) if (!namesAny || data.includes(`"${lock}"`)) sleeper.wake();
   }
 
   /**
@@ -81,10 +81,10 @@ export class PollBatcher {
   async poll(poll: BatchedPoll, signal?: AbortSignal): Promise<Response | undefined> {
     const onAbort = (): void => {
       finish();
-      this.#pending.delete(poll);
+      this.#resolversByPendingPoll.delete(poll);
     };
     let finish: (response?: Response) => void;
-    const response = new Promise<Response | undefined>((resolve) => this.#pending.set(poll, (finish = resolve)));
+    const response = new Promise<Response | undefined>((resolve) => this.#resolversByPendingPoll.set(poll, (finish = resolve)));
     signal?.addEventListener("abort", onAbort);
     if (!this.#isSending) void this.#sendLoop();
     return await response.finally(() => signal?.removeEventListener("abort", onAbort));
@@ -96,14 +96,14 @@ export class PollBatcher {
    */
   async #sendLoop(): Promise<void> {
     this.#isSending = true;
-    while (this.#pending.size > 0) {
+    while (this.#resolversByPendingPoll.size > 0) {
       await new Sleeper().sleep(BATCH_DELAY_MS);
-      const batch = [...this.#pending];
-      this.#pending.clear();
+      const batch = [...this.#resolversByPendingPoll];
+      this.#resolversByPendingPoll.clear();
       if (batch.length === 0) break;
-      const batchResponse = await this.sidecar.send(["POST", `${this.#path}/polls`, { polls: batch.map(([poll]) => poll) }], undefined, this.#closeController.signal);
+      const batchResponse = await this.sidecar.send(["POST", `${this.#processPath}/polls`, { polls: batch.map(([poll]) => poll) }], undefined, this.#closeController.signal);
       const isComplete = batchResponse.polls?.length === batch.length;
-      if (!isComplete && !isRetryable(batchResponse)) this.#state = "refused";
+      if (!isComplete && !isRetryable(batchResponse)) this.#batchingState = "refused";
       batch.forEach(([, finish], i) => {
         const entry = isComplete ? batchResponse.polls?.[i] : undefined;
         finish(entry ? { ...entry, status: batchResponse.status, sentAt: batchResponse.sentAt } : isRetryable(batchResponse) ? batchResponse : undefined);

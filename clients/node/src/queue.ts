@@ -34,7 +34,7 @@ export interface FailedOutcome {
  * Waits until another call removes the sleeper from `waiters`, which means that it may proceed. Returns false after a
  * timeout or an abort.
  */
-async function awaitRemoval(waiters: Set<Sleeper> | Map<Sleeper, number>, sleeper: Sleeper, deadline: number, signal?: AbortSignal): Promise<boolean> {
+async function waitUntilDequeued(waiters: Set<Sleeper> | Map<Sleeper, number>, sleeper: Sleeper, deadline: number, signal?: AbortSignal): Promise<boolean> {
   while (waiters.has(sleeper) && now() < deadline && !signal?.aborted) await sleeper.sleep(Math.min(deadline - now(), MAX_SLEEP_MS), signal);
   return !waiters.delete(sleeper);
 }
@@ -42,7 +42,7 @@ async function awaitRemoval(waiters: Set<Sleeper> | Map<Sleeper, number>, sleepe
 /** A FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar. */
 export class KeyQueue {
   callCount = 0;
-  sharedPermits = 0;
+  borrowedSharedPermits = 0;
   lastRefusal: FailedOutcome | undefined;
   lastFailure: FailedOutcome | undefined;
   readonly #waiters = new Set<Sleeper>();
@@ -59,7 +59,7 @@ export class KeyQueue {
       return true;
     }
     const sleeper = new Sleeper();
-    return await awaitRemoval(this.#waiters.add(sleeper), sleeper, deadline, signal);
+    return await waitUntilDequeued(this.#waiters.add(sleeper), sleeper, deadline, signal);
   }
 
   releasePermit(): void {
@@ -72,12 +72,12 @@ export class KeyQueue {
 /** Limits the calls for keys that go to one sidecar. It owns the key queues, and keeps the process within the pod's key limit. */
 export class CallLimiter {
   /** The limiters by sidecar URL, so that all clients of a sidecar share one. */
-  static readonly #byUrl = new Map<string, CallLimiter>();
+  static readonly #limitersByUrl = new Map<string, CallLimiter>();
 
   /** How many calls have reserved their keys and have no outcome yet. */
   callsInFlight = 0;
 
-  readonly #queues = new Map<string, KeyQueue>();
+  readonly #queuesById = new Map<string, KeyQueue>();
   readonly #priorityWaiters = new Map<Sleeper, number>();
   readonly #regularWaiters = new Map<Sleeper, number>();
   /** How many keys are held, or requested from the sidecar. */
@@ -86,12 +86,12 @@ export class CallLimiter {
    * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in `reserveKeys`.
    */
   #admittedOrWaitingKeys = 0;
-  #pendingCancellations = 0;
-  #sharedPermits = 0;
+  #pendingCancellationCount = 0;
+  #sharedPermitsInUse = 0;
 
   static forUrl(url: string): CallLimiter {
-    let limiter = CallLimiter.#byUrl.get(url);
-    if (!limiter) CallLimiter.#byUrl.set(url, (limiter = new CallLimiter()));
+    let limiter = CallLimiter.#limitersByUrl.get(url);
+    if (!limiter) CallLimiter.#limitersByUrl.set(url, (limiter = new CallLimiter()));
     return limiter;
   }
 
@@ -100,11 +100,11 @@ export class CallLimiter {
    * permit from the shared pool, up to `maxPermits`. The caller must call `leave`.
    */
   join(id: string, initialPermits: number, maxPermits: number, isMultiKey: boolean): KeyQueue {
-    let queue = this.#queues.get(id);
-    if (!queue) this.#queues.set(id, (queue = new KeyQueue(id, initialPermits)));
-    if (initialPermits + queue.sharedPermits < Math.min(++queue.callCount, maxPermits) && this.#sharedPermits < MAX_SHARED_PERMITS - (isMultiKey ? 0 : MULTI_KEY_ONLY_PERMITS)) {
-      this.#sharedPermits++;
-      queue.sharedPermits++;
+    let queue = this.#queuesById.get(id);
+    if (!queue) this.#queuesById.set(id, (queue = new KeyQueue(id, initialPermits)));
+    if (initialPermits + queue.borrowedSharedPermits < Math.min(++queue.callCount, maxPermits) && this.#sharedPermitsInUse < MAX_SHARED_PERMITS - (isMultiKey ? 0 : MULTI_KEY_ONLY_PERMITS)) {
+      this.#sharedPermitsInUse++;
+      queue.borrowedSharedPermits++;
       queue.releasePermit();
     }
     return queue;
@@ -112,8 +112,8 @@ export class CallLimiter {
 
   leave(queue: KeyQueue): void {
     if (--queue.callCount > 0) return;
-    this.#queues.delete(queue.id);
-    this.#sharedPermits -= queue.sharedPermits;
+    this.#queuesById.delete(queue.id);
+    this.#sharedPermitsInUse -= queue.borrowedSharedPermits;
   }
 
   /**
@@ -131,7 +131,7 @@ export class CallLimiter {
     const sleeper = new Sleeper();
     const waiters = (hasPriority ? this.#priorityWaiters : this.#regularWaiters).set(sleeper, keys);
     this.#admitWaiters();
-    if (await awaitRemoval(waiters, sleeper, deadline, signal)) return;
+    if (await waitUntilDequeued(waiters, sleeper, deadline, signal)) return;
     this.#admittedOrWaitingKeys -= keys;
     this.#admitWaiters();
     throw overloadError(signal);
@@ -142,11 +142,11 @@ export class CallLimiter {
    * acquisition, so regular calls wait while too many are pending.
    */
   async trackCancellation(keys: number, cancelRequest: () => Promise<void>): Promise<void> {
-    this.#pendingCancellations++;
+    this.#pendingCancellationCount++;
     this.#admittedKeys += keys;
     this.#admittedOrWaitingKeys += keys;
     await cancelRequest();
-    this.#pendingCancellations--;
+    this.#pendingCancellationCount--;
     this.freeKeys(keys);
   }
 
@@ -165,7 +165,7 @@ export class CallLimiter {
   }
 
   #admitWaiters(): void {
-    if (this.#admitInOrder(this.#priorityWaiters, MAX_POD_KEYS) && this.#pendingCancellations < MAX_PENDING_CANCELLATIONS) this.#admitInOrder(this.#regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
+    if (this.#admitInOrder(this.#priorityWaiters, MAX_POD_KEYS) && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS) this.#admitInOrder(this.#regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
   }
 
   /**

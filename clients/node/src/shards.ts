@@ -12,9 +12,9 @@ const MAX_SHARD_BACKOFF_MS = 30_000;
 /** Implements one `runShards` call. It starts and stops the work of each shard according to the sidecar's responses. */
 export class ShardRunner {
   readonly #stopController = newAbortController();
-  readonly #runningTerms = new Map<number, Term>();
-  readonly #failures = new Map<number, { backoffMs: number; at: number }>();
-  readonly #roundStarts = new Map<number, number>();
+  readonly #runningTermsByShard = new Map<number, Term>();
+  readonly #lastFailureByShard = new Map<number, { backoffMs: number; at: number }>();
+  readonly #roundStartTimeByShard = new Map<number, number>();
   readonly #roundMonitor: LongRoundMonitor;
   #shardCount = 0;
 
@@ -32,13 +32,13 @@ export class ShardRunner {
     await worker.sidecar.readLockState(worker.lock, "Shards", signal);
     try {
       for (;;) {
-        this.#applyResponse(await worker.pollWithRetry("Shards", signal, [...this.#runningTerms.values()]));
-        const intervals = [...this.#runningTerms.values()].map((term) => term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
+        this.#applyResponse(await worker.pollWithRetry("Shards", signal, [...this.#runningTermsByShard.values()]));
+        const intervals = [...this.#runningTermsByShard.values()].map((term) => term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
         await worker.sleeper.sleep(Math.min(worker.pollAfterMs || 1000, ...intervals), signal);
       }
     } catch (reason) {
       this.#stopController.abort(reason);
-      await this.#drain();
+      await this.#finishWorkAndResign();
       throw reason;
     }
   }
@@ -46,14 +46,14 @@ export class ShardRunner {
   /** Updates the terms of the running shards from a poll response, and starts work for newly granted shards. */
   #applyResponse({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
     if (of === undefined) return;
-    const warning = this.#roundMonitor.nextWarning(this.#roundStarts, handOverTimeoutMs, now());
+    const warning = this.#roundMonitor.nextWarning(this.#roundStartTimeByShard, handOverTimeoutMs, now());
     if (warning) console.warn(`holdfast: ${warning}`);
-    if (this.#runningTerms.size === 0) this.#shardCount = of;
+    if (this.#runningTermsByShard.size === 0) this.#shardCount = of;
     // If the shard count has changed, an old shard can overlap with any new one, so stop all old work first.
     const grants = of === this.#shardCount ? [...shards, ...leaving.map((grant) => ({ ...grant, handingOver: true }))] : [];
-    for (const [number, term] of this.#runningTerms) term.update(grants.find(({ shard }) => shard === number) ?? {}, sentAt);
+    for (const [number, term] of this.#runningTermsByShard) term.update(grants.find(({ shard }) => shard === number) ?? {}, sentAt);
     for (const grant of grants) {
-      if (!this.#runningTerms.has(grant.shard)) void this.#runTerm(grant, of, sentAt);
+      if (!this.#runningTermsByShard.has(grant.shard)) void this.#runTerm(grant, of, sentAt);
     }
   }
 
@@ -61,40 +61,40 @@ export class ShardRunner {
   async #runTerm(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
     const { shard: number, shardSelector: selector } = grant;
     const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stopController.signal);
-    this.#runningTerms.set(number, term);
+    this.#runningTermsByShard.set(number, term);
     if (this.worker.admitTerm(number, term)) {
       const lease = term.newLease(this.worker.lock, "", number);
       await this.#runRounds(term, { ...lease, number, of, selector, owns: (key) => shardOf(key, of) === number });
     }
-    await term.release(this.worker.resignRequest({ shard: number, fencingToken: term.token }));
-    this.#runningTerms.delete(number);
+    await term.release(this.worker.newResignRequest({ shard: number, fencingToken: term.token }));
+    this.#runningTermsByShard.delete(number);
     this.worker.sleeper.wake();
   }
 
   /** Waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop. */
   async #runRounds(term: Term, shard: Shard): Promise<void> {
-    const failure = this.#failures.get(shard.number);
+    const failure = this.#lastFailureByShard.get(shard.number);
     await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
     try {
       for (; term.mayWork(); await term.sleeper.sleep(1000, term.signal)) {
         await this.#runRound(shard);
-        this.#failures.delete(shard.number);
+        this.#lastFailureByShard.delete(shard.number);
       }
       term.logStopReason();
     } catch (error) {
       if (!term.mayWork()) return term.logStopReason(error);
-      const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), MAX_SHARD_BACKOFF_MS);
-      this.#failures.set(shard.number, { backoffMs, at: now() });
+      const backoffMs = Math.min(2 * (this.#lastFailureByShard.get(shard.number)?.backoffMs ?? 500), MAX_SHARD_BACKOFF_MS);
+      this.#lastFailureByShard.set(shard.number, { backoffMs, at: now() });
       console.error(`holdfast: the work has failed, so this pod gives up ${term.name}:`, error);
     }
   }
 
   async #runRound(shard: Shard): Promise<void> {
-    this.#roundStarts.set(shard.number, now());
+    this.#roundStartTimeByShard.set(shard.number, now());
     try {
       await this.work(shard);
     } finally {
-      this.#roundStarts.delete(shard.number);
+      this.#roundStartTimeByShard.delete(shard.number);
     }
   }
 
@@ -102,11 +102,11 @@ export class ShardRunner {
    * Keeps renewing the shards until their work has settled, and then resigns from the lock. Resigning earlier would
    * stop the renewals.
    */
-  async #drain(): Promise<void> {
-    for (; this.#runningTerms.size > 0; await this.worker.sleeper.sleep(RETRY_DELAY_MS)) {
-      this.#applyResponse(await this.worker.sidecar.send(this.worker.newRequest("?more=false", this.#runningTerms.values()), 1000));
+  async #finishWorkAndResign(): Promise<void> {
+    for (; this.#runningTermsByShard.size > 0; await this.worker.sleeper.sleep(RETRY_DELAY_MS)) {
+      this.#applyResponse(await this.worker.sidecar.send(this.worker.newRequest("?more=false", this.#runningTermsByShard.values()), 1000));
     }
-    this.#applyResponse(await this.worker.sidecar.send(this.worker.resignRequest(), 1000));
-    while (this.#runningTerms.size > 0) await this.worker.sleeper.sleep(RETRY_DELAY_MS);
+    this.#applyResponse(await this.worker.sidecar.send(this.worker.newResignRequest(), 1000));
+    while (this.#runningTermsByShard.size > 0) await this.worker.sleeper.sleep(RETRY_DELAY_MS);
   }
 }

@@ -28,9 +28,9 @@ export class Term {
   readonly sleeper = new Sleeper();
   readonly #sidecar: Sidecar;
   readonly #callerSignal: AbortSignal | undefined;
-  readonly #controller = newAbortController();
+  readonly #workAbortController = newAbortController();
   readonly #deadline = new Deadline(() => this.checkLoss());
-  #overrunTimer: NodeJS.Timeout | undefined;
+  #overrunWarningTimer: NodeJS.Timeout | undefined;
   #lossError: LeaseLostError | undefined;
   #isReleased = false;
 
@@ -50,10 +50,10 @@ export class Term {
     callerSignal?.addEventListener("abort", this.#onCallerAbort);
   }
 
-  readonly #onCallerAbort = (): void => this.#controller.abort(this.#callerSignal?.reason);
+  readonly #onCallerAbort = (): void => this.#workAbortController.abort(this.#callerSignal?.reason);
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    return this.#workAbortController.signal;
   }
 
   readonly validForMs = (): number => this.#deadline.remainingMs();
@@ -67,7 +67,7 @@ export class Term {
     if (this.#lossError) return;
     this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
     this.#scheduleOverrunWarning(this.#lossError);
-    this.#controller.abort(this.#lossError);
+    this.#workAbortController.abort(this.#lossError);
   }
 
   /**
@@ -79,7 +79,7 @@ export class Term {
     const warn = (): void =>
       console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
     const leftMs = this.validForMs();
-    this.#overrunTimer = leftMs > 0 ? setTimeout(() => this.#scheduleOverrunWarning(lost), leftMs) : setTimeout(warn, OVERRUN_GRACE_PERIOD_MS);
+    this.#overrunWarningTimer = leftMs > 0 ? setTimeout(() => this.#scheduleOverrunWarning(lost), leftMs) : setTimeout(warn, OVERRUN_GRACE_PERIOD_MS);
   }
 
   /**
@@ -181,8 +181,8 @@ export class Term {
     this.#isReleased = true;
     this.#deadline.end();
     this.#lossError ??= RELEASED_ERROR;
-    this.#controller.abort(this.#lossError);
-    clearTimeout(this.#overrunTimer);
+    this.#workAbortController.abort(this.#lossError);
+    clearTimeout(this.#overrunWarningTimer);
     this.#callerSignal?.removeEventListener("abort", this.#onCallerAbort);
     this.sleeper.wake();
     for (; left > 0; left = until - now()) {

@@ -16,13 +16,13 @@ import type { Key } from "./types.js";
  * `handOver` a few milliseconds after the call.
  */
 export class InMemoryLocks {
-  readonly #locks = new LockStore();
-  readonly #pods: Server[] = [];
+  readonly #lockStore = new LockStore();
+  readonly #fakeSidecars: Server[] = [];
 
   /** Starts the fake sidecar of a new pod, and returns its address for use as `HOLDFAST_URL`. */
   async url(): Promise<string> {
     const pod: Server = createServer((request, response) => void this.#serve(pod, request, response).catch(() => response.destroy()));
-    this.#pods.push(pod);
+    this.#fakeSidecars.push(pod);
     await once(pod.listen(0, "127.0.0.1"), "listening");
     // Do not keep the process alive if a test forgets to call close().
     pod.unref().on("connection", (socket) => socket.unref());
@@ -39,7 +39,7 @@ export class InMemoryLocks {
    */
   declareShards(lock: string, shards: number): void {
     if (!Number.isInteger(shards) || shards < 2 || shards > 64) throw new HoldfastError(`shards is ${shards}; use 2 to 64`);
-    this.#locks.declareShards(lock, shards);
+    this.#lockStore.declareShards(lock, shards);
   }
 
   /**
@@ -47,7 +47,7 @@ export class InMemoryLocks {
    * all shards. Any current holder loses its lease.
    */
   hold(lock: string, key?: Key): void {
-    this.#locks.hold(lock, key === undefined ? "" : keyName(key));
+    this.#lockStore.hold(lock, key === undefined ? "" : keyName(key));
   }
 
   /**
@@ -55,22 +55,22 @@ export class InMemoryLocks {
    * was released with `keepForMs`.
    */
   revoke(lock: string, key?: Key): void {
-    this.#locks.revoke(lock, key === undefined ? "" : keyName(key));
+    this.#lockStore.revoke(lock, key === undefined ? "" : keyName(key));
   }
 
   /** Tells all holders of the lock to stop, as in a rollout. Others can acquire it once that work has settled. */
   handOver(lock: string): void {
-    this.#locks.handOver(lock);
+    this.#lockStore.handOver(lock);
   }
 
   /** Stops the fake sidecars of all pods. */
   close(): void {
-    for (const pod of this.#pods.splice(0)) pod.close().closeAllConnections();
+    for (const pod of this.#fakeSidecars.splice(0)) pod.close().closeAllConnections();
   }
 
   async #serve(pod: Server, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = JSON.parse((await text(request)) || "{}") as RequestBody;
-    const [status, result] = await this.#locks.serve(pod, request.method ?? "", request.url ?? "", request.headers, body);
+    const [status, result] = await this.#lockStore.serve(pod, request.method ?? "", request.url ?? "", request.headers, body);
     response.statusCode = status;
     response.end(JSON.stringify(result));
   }

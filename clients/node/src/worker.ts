@@ -9,7 +9,7 @@ import type { Term } from "./term.js";
 /** The process-wide state for one lock of mode Leader or Shards. */
 interface LocalLockState {
   /** The most recent fencing token of each shard. A leader uses the key 0. */
-  readonly lastTokens: Map<number, number>;
+  readonly lastTokenByShard: Map<number, number>;
   readonly loggedWarnings: Set<string>;
   hasWorker?: boolean;
 }
@@ -43,7 +43,7 @@ export class Worker {
    * lock.
    */
   static async run<T>(sidecar: Sidecar, lock: string, run: (worker: Worker) => Promise<T>): Promise<T> {
-    const lockState = Worker.#localLockStates.get(sidecar.url + lockPath(lock)) ?? { lastTokens: new Map<number, number>(), loggedWarnings: new Set<string>() };
+    const lockState = Worker.#localLockStates.get(sidecar.url + lockPath(lock)) ?? { lastTokenByShard: new Map<number, number>(), loggedWarnings: new Set<string>() };
     Worker.#localLockStates.set(sidecar.url + lockPath(lock), lockState);
     if (lockState.hasWorker) throw new NestedError(`this process already runs work for ${lock}; do both in the same call`);
     lockState.hasWorker = true;
@@ -88,8 +88,8 @@ export class Worker {
    * resign request for a used token may still be in flight, and would release the lock while new work runs.
    */
   admitTerm(shard: number, term: Term): boolean {
-    const isNew = this.lockState.lastTokens.get(shard) !== term.token;
-    this.lockState.lastTokens.set(shard, term.token);
+    const isNew = this.lockState.lastTokenByShard.get(shard) !== term.token;
+    this.lockState.lastTokenByShard.set(shard, term.token);
     return isNew && term.mayWork();
   }
 
@@ -103,7 +103,7 @@ export class Worker {
     return ["GET", lockPath(this.lock) + suffix, undefined, headers];
   }
 
-  resignRequest(body?: object): Request {
+  newResignRequest(body?: object): Request {
     return ["POST", `${lockPath(this.lock)}/resign`, body, { "Holdfast-Worker": this.#id }];
   }
 
