@@ -114,7 +114,7 @@ final class HttpSidecar implements Sidecar {
     /**
      * Holds the HTTP client, and lets it be garbage-collected after {@link #release}. Java 17 cannot close an HTTP
      * client, and stops its thread only when the client is unreachable. That thread refers to the application's class
-     * loader, which often refers to this object. So after the release only a weak reference remains.
+     * loader, which often refers to this object. So that method leaves only a weak reference.
      */
     private static final class SharedHttpClient {
 

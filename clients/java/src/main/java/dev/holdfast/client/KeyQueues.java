@@ -35,8 +35,8 @@ final class KeyQueues {
         /** Calls that have timed out in another queue. Each sends one last request, which does not wait. */
         FINAL_ATTEMPT(4, 4),
         /**
-         * Probes: the non-waiting requests that calls send first while many calls are in flight. All keys share one
-         * such queue.
+         * Probes: the non-waiting requests that calls send first while many calls are in flight. One queue serves all
+         * keys.
          */
         PROBE(64, 64);
 

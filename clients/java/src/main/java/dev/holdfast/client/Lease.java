@@ -612,7 +612,7 @@ public final class Lease implements AutoCloseable {
      * reserved for stopping.
      */
     private Duration timeUntilWorkMustStop() {
-        // Read longestValidity before deadlineNanos, because extendDeadline writes them in the opposite order.
+        // Read the validity before the deadline, because extendDeadline writes them in the opposite order.
         Duration reserve = longestValidity.dividedBy(10);
         return Duration.ofNanos(deadlineNanos - System.nanoTime()).minus(reserve);
     }

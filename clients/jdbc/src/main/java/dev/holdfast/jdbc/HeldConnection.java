@@ -115,9 +115,9 @@ final class HeldConnection {
     }
 
     /**
-     * Lets the borrower store tokens through this connection. The connection must be idle and writable, and no schema
-     * change may have altered which table the name refers to. Returns the borrower's result, or empty if the connection
-     * is unsuitable.
+     * Runs an action that stores tokens through this connection. The connection must be idle and writable, and no
+     * schema change may have altered which table the name refers to. Returns the action's result, or empty if the
+     * connection is unsuitable.
      */
     Optional<List<Fence>> tryLend(FenceTable table, Borrower borrower) throws SQLException {
         lendingLock.lock();
