@@ -33,7 +33,7 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
     @Override
     public CompletableFuture<Response> get() {
         lastAttempt = sender.apply(
-                hasLastAttemptFailed() && !waitOptions.hasWaitFor() ? waitOptions.withoutWaiting() : waitOptions);
+                hasLastAttemptFailed() && !waitOptions.hasWaitForCondition() ? waitOptions.withoutWaiting() : waitOptions);
         return lastAttempt;
     }
 

@@ -50,8 +50,8 @@ public final class Holdfast implements AutoCloseable {
     final PodKeyLimiter podKeyLimiter;
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
-    private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
-    private final Map<String, ShardedLock> shardedLocks = new ConcurrentHashMap<>();
+    private final Map<String, Leader> leadersByLock = new ConcurrentHashMap<>();
+    private final Map<String, ShardedLock> shardedLocksByName = new ConcurrentHashMap<>();
     private final Set<Lease> openLeases = ConcurrentHashMap.newKeySet();
     private final List<KeyListener> keyListeners = new CopyOnWriteArrayList<>();
     private volatile boolean isClosed;
@@ -213,7 +213,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         return wait.isZero()
-                ? newKeyCall(lock, key).acquireUnlessRenewed()
+                ? newKeyCall(lock, key).acquireUnlessHolderRenews()
                 : newKeyCall(lock, key).acquire(wait);
     }
 
@@ -265,7 +265,7 @@ public final class Holdfast implements AutoCloseable {
         validateKeepFor(keepFor);
         rejectReentrantCall(lock, KeyNames.normalize(key));
         while (true) {
-            QueuedCall.Result result = newKeyCall(lock, key).attemptUnlessRenewed();
+            QueuedCall.Result result = newKeyCall(lock, key).attemptOnceUnlessHolderRenews();
             Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
@@ -286,7 +286,7 @@ public final class Holdfast implements AutoCloseable {
                 }
                 return true;
             }
-            KeyQueues.TimedRefusal refusal = result.refusal();
+            KeyQueues.TimestampedRefusal refusal = result.refusal();
             if (refusal != null && refusal.response().isKeptAfterRelease()) {
                 return false;
             }
@@ -306,7 +306,7 @@ public final class Holdfast implements AutoCloseable {
      * @param lock a DistributedLock of mode Leader, which this pod names
      */
     public Leader leader(String lock) {
-        return leaders.computeIfAbsent(lock, name -> new Leader(name, this, sidecar));
+        return leadersByLock.computeIfAbsent(lock, name -> new Leader(name, this, sidecar));
     }
 
     /**
@@ -315,7 +315,7 @@ public final class Holdfast implements AutoCloseable {
      * @param lock a DistributedLock of mode Shards, which this pod names
      */
     public ShardedLock shards(String lock) {
-        return shardedLocks.computeIfAbsent(lock, name -> new ShardedLock(name, this, sidecar));
+        return shardedLocksByName.computeIfAbsent(lock, name -> new ShardedLock(name, this, sidecar));
     }
 
     /**
@@ -363,8 +363,8 @@ public final class Holdfast implements AutoCloseable {
         // or its creator sees the flag.
         isClosed = true;
         openLeases.forEach(Lease::notifyClientClosed);
-        leaders.values().forEach(Leader::wakeWorker);
-        shardedLocks.values().forEach(ShardedLock::wakeWorker);
+        leadersByLock.values().forEach(Leader::wakeWorker);
+        shardedLocksByName.values().forEach(ShardedLock::wakeWorker);
         timer.setKeepAliveTime(1, TimeUnit.SECONDS);
         timer.allowCoreThreadTimeOut(true); // The timer's thread exits after the last lease is closed.
         sidecar.close();
@@ -377,7 +377,7 @@ public final class Holdfast implements AutoCloseable {
     /**
      * Retries a request until the sidecar responds, without a time limit. It logs a warning about every ten seconds.
      */
-    TimedResponse sendUntilResponse(String lock, Supplier<CompletableFuture<Response>> request)
+    TimestampedResponse sendUntilResponse(String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
         while (true) {
             try {
@@ -392,7 +392,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** Retries a request until the sidecar responds, for ten seconds at most. */
-    TimedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request)
+    TimestampedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
         return sendWithRetries(lock, request, DEFAULT_RETRY_TIMEOUT, () -> RETRY_DELAY, CompletableFuture::get);
     }
@@ -410,7 +410,7 @@ public final class Holdfast implements AutoCloseable {
      * @param retryDelay supplies the delay before each retry
      * @throws HoldfastException if a retry cannot help, if the time is over, or if the client is closed
      */
-    TimedResponse sendWithRetries(
+    TimestampedResponse sendWithRetries(
             String lock,
             Supplier<CompletableFuture<Response>> request,
             Duration retryTimeout,
@@ -428,7 +428,7 @@ public final class Holdfast implements AutoCloseable {
             long sentAtNanos = clock.nanoTime();
             CompletableFuture<Response> call = request.get();
             try {
-                return new TimedResponse(awaiter.await(call), sentAtNanos);
+                return new TimestampedResponse(awaiter.await(call), sentAtNanos);
             } catch (InterruptedException e) {
                 call.cancel(true);
                 // If a grant arrived before the cancellation, release it, because the caller will never see it.
@@ -474,5 +474,5 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param sentAtNanos the {@link System#nanoTime} just before the request was sent, from which a granted validity counts
      */
-    record TimedResponse(Response response, long sentAtNanos) {}
+    record TimestampedResponse(Response response, long sentAtNanos) {}
 }

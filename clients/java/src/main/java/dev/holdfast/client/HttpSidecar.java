@@ -75,10 +75,10 @@ final class HttpSidecar implements Sidecar {
     /**
      * The state of one worker's campaign for a leadership.
      *
-     * @param dedicatedStream the worker's own event stream. The sidecar closes it when the process's shared stream replaces
+     * @param workerEventStream the worker's own event stream. The sidecar closes it when the process's shared stream replaces
      *     it.
      */
-    private record Campaign(WorkerState worker, PollBatcher pollBatcher, SidecarEventStream dedicatedStream) {}
+    private record Campaign(WorkerState worker, PollBatcher pollBatcher, SidecarEventStream workerEventStream) {}
 
     HttpSidecar(URI address) {
         String scheme = address.getScheme();
@@ -108,18 +108,18 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public void close() {
-        client.release();
+        client.dropStrongReference();
     }
 
     /**
-     * Holds the HTTP client, and lets it be garbage-collected after {@link #release}. Java 17 cannot close an HTTP
+     * Holds the HTTP client, and lets it be garbage-collected after {@link #dropStrongReference}. Java 17 cannot close an HTTP
      * client, and stops its thread only when the client is unreachable. That thread refers to the application's class
      * loader, which often refers to this object. So that method leaves only a weak reference.
      */
     private static final class SharedHttpClient {
 
-        private volatile @Nullable HttpClient openClient = create();
-        private WeakReference<@Nullable HttpClient> releasedClient = new WeakReference<>(openClient);
+        private volatile @Nullable HttpClient strongClientReference = create();
+        private WeakReference<@Nullable HttpClient> weakClientReference = new WeakReference<>(strongClientReference);
 
         private static HttpClient create() {
             return HttpClient.newBuilder()
@@ -132,18 +132,18 @@ final class HttpSidecar implements Sidecar {
         }
 
         HttpClient get() {
-            HttpClient client = openClient;
-            return client != null ? client : getAfterRelease();
+            HttpClient client = strongClientReference;
+            return client != null ? client : getFromWeakReferenceOrCreate();
         }
 
-        private synchronized HttpClient getAfterRelease() {
-            HttpClient client = Objects.requireNonNullElseGet(releasedClient.get(), SharedHttpClient::create);
-            releasedClient = new WeakReference<>(client);
+        private synchronized HttpClient getFromWeakReferenceOrCreate() {
+            HttpClient client = Objects.requireNonNullElseGet(weakClientReference.get(), SharedHttpClient::create);
+            weakClientReference = new WeakReference<>(client);
             return client;
         }
 
-        void release() {
-            openClient = null;
+        void dropStrongReference() {
+            strongClientReference = null;
         }
     }
 
@@ -168,7 +168,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     private static String waitFieldsJson(WaitOptions waitOptions) {
-        return (waitOptions.hasWaitFor()
+        return (waitOptions.hasWaitForCondition()
                         ? "\"waitFor\":\"" + waitOptions.waitFor() + '"'
                         : "\"wait\":\"" + waitOptions.maxWait().toMillis() + "ms\"")
                 + ",\"requestId\":\"" + waitOptions.requestId() + '"';
@@ -177,7 +177,7 @@ final class HttpSidecar implements Sidecar {
     private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
         // After a holder has crashed, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
         // shorter.
-        Duration waiting = (waitOptions.hasWaitFor() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait())
+        Duration waiting = (waitOptions.hasWaitForCondition() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait())
                 .plus(MAX_LEASE_OR_LOCK_DELAY);
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
             case 200, 201 -> parseHeld(body);
@@ -234,7 +234,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     private CompletableFuture<Response> pollUnbatched(String lock, Duration timeout) {
-        Optional.ofNullable(campaign).ifPresent(own -> own.dedicatedStream.start());
+        Optional.ofNullable(campaign).ifPresent(own -> own.workerEventStream.start());
         String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
         return sendAsync(
                 newRequest(lockPath(lock) + query).timeout(timeout.plus(REQUEST_TIMEOUT)),
@@ -298,11 +298,11 @@ final class HttpSidecar implements Sidecar {
     public Runnable startCampaign(String lock, Runnable onChange) {
         WorkerState own = Objects.requireNonNull(worker);
         PollBatcher joined = rootSidecar.joinPollBatcher(lock, own);
-        SidecarEventStream dedicatedStream =
+        SidecarEventStream workerEventStream =
                 newEventStream(lockPath(lock), () -> !joined.isBatching(), data -> onChange.run());
-        campaign = new Campaign(own, joined, dedicatedStream);
+        campaign = new Campaign(own, joined, workerEventStream);
         return () -> {
-            dedicatedStream.close();
+            workerEventStream.close();
             joined.leave(lock, own);
         };
     }
@@ -401,7 +401,7 @@ final class HttpSidecar implements Sidecar {
         if (worker != null) {
             request.header("Holdfast-Worker", worker.id());
             String tokens =
-                    worker.openFencingTokens().stream().map(String::valueOf).collect(Collectors.joining(","));
+                    worker.fencingTokensOfOpenLeases().stream().map(String::valueOf).collect(Collectors.joining(","));
             if (!tokens.isEmpty()) {
                 request.header("Holdfast-Tokens", tokens);
             }
@@ -415,7 +415,7 @@ final class HttpSidecar implements Sidecar {
             worker.setLockSettings(
                     Duration.ofMillis(response.number("leaseDurationMs")),
                     Duration.ofMillis(response.number("handOverTimeoutMs")));
-            if (worker.isIdIgnoredBySidecar() && !hasWarnedOfOldSidecar.getAndSet(true)) {
+            if (worker.sidecarIgnoresWorkerIds() && !hasWarnedOfOldSidecar.getAndSet(true)) {
                 LOG.log(
                         Level.WARNING,
                         "{0}: the sidecar is too old to tell processes apart, so run this work in only one process of"

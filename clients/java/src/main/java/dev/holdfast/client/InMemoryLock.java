@@ -32,12 +32,12 @@ final class InMemoryLock {
     private long lastFencingToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
     // These three deadlines are readings of System.nanoTime.
-    private long keptUntilNanos = System.nanoTime();
+    private long keepForEndsAtNanos = System.nanoTime();
     private long expiresAtNanos;
     private long handOverDeadlineNanos;
 
     private record Waiter(
-            String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> answer) {}
+            String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> responseFuture) {}
 
     /**
      * Queues a caller, and returns its grant, or its refusal after the wait.
@@ -66,7 +66,7 @@ final class InMemoryLock {
             Waiter next = waiters.remove();
             Duration waited = Duration.ofNanos(System.nanoTime() - next.waitingSinceNanos());
             Held offer = new Held(next.leaseId(), lastFencingToken + 1, 0, waited, LEASE_DURATION, false);
-            if (next.answer().complete(offer)) {
+            if (next.responseFuture().complete(offer)) {
                 currentGrant = offer;
                 lastFencingToken++;
                 expiresAtNanos = System.nanoTime() + LEASE_DURATION.toNanos();
@@ -92,7 +92,7 @@ final class InMemoryLock {
     }
 
     private boolean isKeptAfterRelease() {
-        return keptUntilNanos - System.nanoTime() > 0;
+        return keepForEndsAtNanos - System.nanoTime() > 0;
     }
 
     private @Nullable Held currentGrantMatching(Held grant) {
@@ -124,11 +124,11 @@ final class InMemoryLock {
         }
         currentGrant = null;
         if (!keepFor.isZero()) {
-            keptUntilNanos = System.nanoTime() + keepFor.toNanos();
+            keepForEndsAtNanos = System.nanoTime() + keepFor.toNanos();
             schedule(keepFor.toNanos(), this::grantToNextWaiter);
             waiters.stream()
-                    .filter(waiter -> waiter.options().hasWaitFor())
-                    .forEach(waiter -> waiter.answer().complete(new NotHeld("it was released with keepFor", true)));
+                    .filter(waiter -> waiter.options().hasWaitForCondition())
+                    .forEach(waiter -> waiter.responseFuture().complete(new NotHeld("it was released with keepFor", true)));
         }
         grantToNextWaiter();
     }

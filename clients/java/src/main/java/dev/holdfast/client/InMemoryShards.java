@@ -38,9 +38,9 @@ final class InMemoryShards {
         this.shardCount = shardCount;
     }
 
-    private record Owner(Sidecar pod, long token, boolean isLeaving) {
+    private record Owner(Sidecar pod, long token, boolean isHandingOver) {
 
-        Owner asLeaving() {
+        Owner asHandingOver() {
             return new Owner(pod, token, true);
         }
     }
@@ -59,7 +59,7 @@ final class InMemoryShards {
 
     synchronized ShardAssignment leave(Sidecar pod) {
         listenersByPod.remove(pod);
-        ownersByShard.replaceAll((shard, owner) -> owner.pod().equals(pod) ? owner.asLeaving() : owner);
+        ownersByShard.replaceAll((shard, owner) -> owner.pod().equals(pod) ? owner.asHandingOver() : owner);
         return assignmentOf(pod);
     }
 
@@ -72,7 +72,7 @@ final class InMemoryShards {
     }
 
     synchronized void handOver() {
-        ownersByShard.replaceAll((shard, owner) -> owner.asLeaving());
+        ownersByShard.replaceAll((shard, owner) -> owner.asHandingOver());
         rebalance();
     }
 
@@ -82,7 +82,7 @@ final class InMemoryShards {
      */
     private void rebalance() {
         Comparator<Sidecar> byLoad =
-                Comparator.comparingInt(pod -> shardsStayingWith(pod).size());
+                Comparator.comparingInt(pod -> shardsNotBeingHandedOverBy(pod).size());
         List<Sidecar> acceptingPods = listenersByPod.keySet().stream()
                 .filter(pod -> !podsAtCapacity.contains(pod))
                 .toList();
@@ -94,22 +94,22 @@ final class InMemoryShards {
                             new Owner(acceptingPods.stream().min(byLoad).orElseThrow(), ++lastFencingToken, false));
                 }
             }
-            List<Integer> most = shardsStayingWith(
+            List<Integer> most = shardsNotBeingHandedOverBy(
                     listenersByPod.keySet().stream().max(byLoad).orElseThrow());
             List<Integer> fewest =
-                    shardsStayingWith(acceptingPods.stream().min(byLoad).orElseThrow());
+                    shardsNotBeingHandedOverBy(acceptingPods.stream().min(byLoad).orElseThrow());
             if (most.size() - fewest.size() > 1
-                    && ownersByShard.values().stream().noneMatch(Owner::isLeaving)) {
-                ownersByShard.computeIfPresent(most.get(most.size() - 1), (shard, owner) -> owner.asLeaving());
+                    && ownersByShard.values().stream().noneMatch(Owner::isHandingOver)) {
+                ownersByShard.computeIfPresent(most.get(most.size() - 1), (shard, owner) -> owner.asHandingOver());
             }
         }
         listenersByPod.values().forEach(Runnable::run);
     }
 
-    private List<Integer> shardsStayingWith(Sidecar pod) {
+    private List<Integer> shardsNotBeingHandedOverBy(Sidecar pod) {
         return ownersByShard.entrySet().stream()
                 .filter(entry ->
-                        entry.getValue().pod().equals(pod) && !entry.getValue().isLeaving())
+                        entry.getValue().pod().equals(pod) && !entry.getValue().isHandingOver())
                 .map(Map.Entry::getKey)
                 .toList();
     }
@@ -119,7 +119,7 @@ final class InMemoryShards {
         ownersByShard.forEach((shard, owner) -> {
             if (owner.pod().equals(pod)) {
                 Held held = new Held(
-                        "", owner.token(), shard, Duration.ZERO, InMemoryLocks.LEASE_DURATION, owner.isLeaving());
+                        "", owner.token(), shard, Duration.ZERO, InMemoryLocks.LEASE_DURATION, owner.isHandingOver());
                 String range = "'" + hashRangeStart(shard) + "', '" + hashRangeStart(shard + 1) + "'";
                 shards.put(shard, new AssignedShard(held, "shardRange(object.metadata.uid, " + range + ")"));
             }

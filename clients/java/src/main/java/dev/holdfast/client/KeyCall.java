@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Holdfast.TimestampedResponse;
 import dev.holdfast.client.KeyQueues.QueueKind;
-import dev.holdfast.client.KeyQueues.TimedRefusal;
+import dev.holdfast.client.KeyQueues.TimestampedRefusal;
 import dev.holdfast.client.QueuedCall.Result;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
@@ -100,7 +100,7 @@ final class KeyCall {
                 .sendThroughQueues(
                         kind,
                         maxWait,
-                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(nextRequestWait())), false),
+                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(waitTimeOfNextRequest())), false),
                         this::acquireWithoutWaiting)
                 .lease();
     }
@@ -113,34 +113,34 @@ final class KeyCall {
      * Acquires one key for a call with a zero wait. If the key is held, this still blocks. It returns empty when the
      * holder renews the key, and acquires the key if the holder releases it or has crashed.
      */
-    Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
+    Optional<Lease> acquireUnlessHolderRenews() throws InterruptedException {
         return newQueuedCall()
                 .sendThroughQueues(
                         QueueKind.WATCH_HOLDER,
                         maxWait,
-                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.forVanishedHolder()), true),
+                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.waitingUntilHolderRenews()), true),
                         this::acquireWithoutWaiting)
                 .lease();
     }
 
     /**
-     * Makes one attempt like {@link #acquireUnlessRenewed}. If the lease has expired on arrival, the result is empty,
+     * Makes one attempt like {@link #acquireUnlessHolderRenews}. If the lease has expired on arrival, the result is empty,
      * and the request is not repeated.
      */
-    Result attemptUnlessRenewed() throws InterruptedException {
+    Result attemptOnceUnlessHolderRenews() throws InterruptedException {
         return newQueuedCall()
                 .sendThroughQueues(
                         QueueKind.WATCH_HOLDER,
                         maxWait,
-                        () -> toResult(sendNewRequest(WaitOptions.forVanishedHolder())),
+                        () -> toResult(sendNewRequest(WaitOptions.waitingUntilHolderRenews())),
                         () -> toResult(sendNewRequest(WaitOptions.atMost(Duration.ZERO))));
     }
 
     /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
         RequestSender requestSender = () -> {
-            TimedResponse reply = sendNewRequest(WaitOptions.forOverdueHolder());
-            return reply.response() instanceof Response.UnsupportedWaitFor ? tryOnOlderSidecar() : reply;
+            TimestampedResponse reply = sendNewRequest(WaitOptions.waitingOnlyIfHolderIsOverdue());
+            return reply.response() instanceof Response.UnsupportedWaitFor ? emulateTryAcquireOnOlderSidecar() : reply;
         };
         return newQueuedCall()
                 .sendWithoutQueueing(() -> acquireWithRetries(requestSender, true))
@@ -168,18 +168,18 @@ final class KeyCall {
      * grants the key when a live holder releases it, although the call must fail in that case. So if a grant arrives
      * before the holder's lease would have expired, this releases it and returns the earlier refusal.
      */
-    private TimedResponse tryOnOlderSidecar() throws InterruptedException {
-        TimedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
+    private TimestampedResponse emulateTryAcquireOnOlderSidecar() throws InterruptedException {
+        TimestampedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
         while (first.response() instanceof NotHeld refused
-                && refused.isContended()
+                && refused.isVoteSplit()
                 && clock.nanoTime() - startedAtNanos < Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
             Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY_DELAY.toMillis()));
             first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
         }
-        if (!(first.response() instanceof NotHeld refused) || refused.isKeptAfterRelease() || refused.isContended()) {
+        if (!(first.response() instanceof NotHeld refused) || refused.isKeptAfterRelease() || refused.isVoteSplit()) {
             return first;
         }
-        TimedResponse second = sendNewRequest(WaitOptions.forVanishedHolder());
+        TimestampedResponse second = sendNewRequest(WaitOptions.waitingUntilHolderRenews());
         if (second.response() instanceof Held held
                 && clock.nanoTime() - first.sentAtNanos() < refused.retryAfter().toNanos()) {
             holdfast.newRenewingLease(lock, leaseName, held, second.sentAtNanos())
@@ -190,7 +190,7 @@ final class KeyCall {
     }
 
     private interface RequestSender {
-        TimedResponse request() throws InterruptedException;
+        TimestampedResponse request() throws InterruptedException;
     }
 
     /**
@@ -201,9 +201,9 @@ final class KeyCall {
     private Result acquireWithRetries(RequestSender requestSender, boolean isRefusalFinal) throws InterruptedException {
         int expiredGrants = 0;
         while (true) {
-            TimedResponse reply = requestSender.request();
+            TimestampedResponse reply = requestSender.request();
             Result result = toResult(reply);
-            boolean isWaitOver = isRefusalFinal || nextRequestWait().isZero();
+            boolean isWaitOver = isRefusalFinal || waitTimeOfNextRequest().isZero();
             if (result.lease().isPresent() || (isWaitOver && reply.response() instanceof NotHeld)) {
                 return result;
             }
@@ -218,9 +218,9 @@ final class KeyCall {
         }
     }
 
-    private Result toResult(TimedResponse reply) throws InterruptedException {
+    private Result toResult(TimestampedResponse reply) throws InterruptedException {
         return reply.response() instanceof NotHeld refused && !refused.equals(TIMED_OUT_RESPONSE)
-                ? new Result(Optional.empty(), new TimedRefusal(refused, reply.sentAtNanos(), clock.nanoTime()))
+                ? new Result(Optional.empty(), new TimestampedRefusal(refused, reply.sentAtNanos(), clock.nanoTime()))
                 : new Result(createLeaseIfUsable(reply), null);
     }
 
@@ -228,7 +228,7 @@ final class KeyCall {
      * Creates the lease for a grant. Returns empty for any other response, and releases a lease whose work would have
      * to stop at once.
      */
-    private Optional<Lease> createLeaseIfUsable(TimedResponse reply) throws InterruptedException {
+    private Optional<Lease> createLeaseIfUsable(TimestampedResponse reply) throws InterruptedException {
         if (reply.response() instanceof Held held) {
             Lease lease = holdfast.newRenewingLease(lock, leaseName, held, reply.sentAtNanos());
             if (lease.isHeld() && !held.isHandingOver()) {
@@ -255,10 +255,10 @@ final class KeyCall {
         }
     }
 
-    private TimedResponse sendNewRequest(WaitOptions options) throws InterruptedException {
+    private TimestampedResponse sendNewRequest(WaitOptions options) throws InterruptedException {
         AcquireRequest request = new AcquireRequest(sender, options);
         try {
-            TimedResponse reply = sendWithRetries(request);
+            TimestampedResponse reply = sendWithRetries(request);
             return reply.response() instanceof Response.DuplicateRequest ? sendWithRetries(request) : reply;
         } catch (InterruptedException e) {
             PodKeyLimiter.KeyReservation reservation =
@@ -268,7 +268,7 @@ final class KeyCall {
         }
     }
 
-    private TimedResponse sendWithRetries(AcquireRequest request) throws InterruptedException {
+    private TimestampedResponse sendWithRetries(AcquireRequest request) throws InterruptedException {
         return holdfast.sendWithRetries(
                 lock,
                 request,
@@ -286,7 +286,7 @@ final class KeyCall {
         Duration period = hasHardTimeout ? TIMED_CALL_PING_INTERVAL : PING_TIMEOUT;
         // With a timeout, the first ping is sent early enough to time out when the wait ends.
         Duration timeWithoutPings =
-                hasHardTimeout ? nextRequestWait().minus(TIMED_CALL_PING_TIMEOUT) : nextRequestWait();
+                hasHardTimeout ? waitTimeOfNextRequest().minus(TIMED_CALL_PING_TIMEOUT) : waitTimeOfNextRequest();
         for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period);
                 !awaitCompletion(call, time);
                 time = period) {
@@ -332,7 +332,7 @@ final class KeyCall {
     }
 
     /** Returns the remaining wait, capped at the longest wait that the sidecar accepts in one request. */
-    private Duration nextRequestWait() {
+    private Duration waitTimeOfNextRequest() {
         Duration rest = remainingWait();
         return rest.compareTo(MAX_REQUEST_WAIT) < 0 ? rest : MAX_REQUEST_WAIT;
     }

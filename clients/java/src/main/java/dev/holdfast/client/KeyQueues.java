@@ -62,12 +62,12 @@ final class KeyQueues {
     /**
      * The sidecar's response that a key is held, with the {@link System#nanoTime} of the request and of the response.
      */
-    record TimedRefusal(NotHeld response, long sentAtNanos, long receivedAtNanos) {}
+    record TimestampedRefusal(NotHeld response, long sentAtNanos, long receivedAtNanos) {}
 
     /**
      * The error of a call for which the sidecar was unavailable, with the {@link System#nanoTime} at which it failed.
      */
-    record TimedFailure(HoldfastException exception, long failedAtNanos) {}
+    record TimestampedFailure(HoldfastException exception, long failedAtNanos) {}
 
     /**
      * How many calls are being sent to the sidecar or await its response. Calls that skip the queues, such as
@@ -97,10 +97,10 @@ final class KeyQueues {
         return queuesById.compute(id, (same, present) -> {
             KeyQueue queue = present == null ? new KeyQueue(id) : present;
             queue.callCount++;
-            if (id.kind.initialPermits + queue.sharedPermitsTaken < Math.min(queue.callCount, id.kind.maxPermits)
+            if (id.kind.initialPermits + queue.borrowedSharedPermits < Math.min(queue.callCount, id.kind.maxPermits)
                     && (id.kind == QueueKind.MULTI_KEY || sharedPermitPool.availablePermits() > MULTI_KEY_ONLY_PERMITS)
                     && sharedPermitPool.tryAcquire()) {
-                queue.sharedPermitsTaken++;
+                queue.borrowedSharedPermits++;
                 queue.permits.release();
             }
             return queue;
@@ -111,14 +111,14 @@ final class KeyQueues {
      * A FIFO semaphore for the calls of one kind for one key. It also remembers their last refusal and last failure.
      */
     final class KeyQueue implements AutoCloseable {
-        volatile @Nullable TimedRefusal lastRefusal;
-        volatile @Nullable TimedFailure lastFailure;
+        volatile @Nullable TimestampedRefusal lastRefusal;
+        volatile @Nullable TimestampedFailure lastFailure;
         private final QueueId id;
         private final Semaphore permits;
 
         // These two counters are modified only inside ConcurrentHashMap.compute, which serializes the updates.
         private int callCount;
-        private int sharedPermitsTaken;
+        private int borrowedSharedPermits;
 
         private KeyQueue(QueueId id) {
             this.id = id;
@@ -137,7 +137,7 @@ final class KeyQueues {
         @Override
         public void close() {
             if (queuesById.compute(id, (same, present) -> --callCount == 0 ? null : this) == null) {
-                sharedPermitPool.release(sharedPermitsTaken);
+                sharedPermitPool.release(borrowedSharedPermits);
             }
         }
     }

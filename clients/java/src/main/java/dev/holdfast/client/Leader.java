@@ -1,6 +1,6 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Holdfast.TimestampedResponse;
 import dev.holdfast.client.Sidecar.Response.Held;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
@@ -33,7 +33,7 @@ public final class Leader {
      * The fencing token of the last term, so that no work starts twice under one token. Only the thread in {@link #run}
      * uses it.
      */
-    private long lastFencingToken;
+    private long lastUsedFencingToken;
 
     private boolean hasWarnedOfEarlyReturn;
 
@@ -109,15 +109,15 @@ public final class Leader {
             if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.
                 throw new InterruptedException();
             }
-            TimedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
+            TimestampedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
             if (!(reply.response() instanceof Held held)) {
                 worker.sleepUnlessWoken(worker.pollInterval());
                 return false;
             }
             // Never start work twice with the same fencing token. The resign request of the first run may still be in
             // flight, and would release the lock while the new work runs.
-            boolean isTokenUsed = lastFencingToken == held.fencingToken();
-            lastFencingToken = held.fencingToken();
+            boolean isTokenUsed = lastUsedFencingToken == held.fencingToken();
+            lastUsedFencingToken = held.fencingToken();
             try (Lease lease =
                     holdfast.newLease(lock, held, reply.sentAtNanos(), any -> sidecar.release(lock, held, any))) {
                 return !isTokenUsed && !held.isHandingOver() && lease.isHeld() && runTerm(lease, held, work);

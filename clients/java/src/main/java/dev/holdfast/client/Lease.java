@@ -45,9 +45,9 @@ public final class Lease implements AutoCloseable {
     /** The response that granted this lease. */
     private final Held initialGrant;
 
-    private final Function<Duration, CompletableFuture<Response>> releaser;
+    private final Function<Duration, CompletableFuture<Response>> releaseSender;
     private final ScheduledExecutorService timer;
-    private final Set<Lease> openLeases;
+    private final Set<Lease> clientOpenLeases;
 
     /**
      * For a multi-key lease, the lease of each single key. Those are extended, lost and closed together with this one.
@@ -55,12 +55,12 @@ public final class Lease implements AutoCloseable {
     private final List<Lease> singleKeyLeases = new CopyOnWriteArrayList<>();
 
     /** The threads that have called {@link #validFor}. The leases of a multi-key call share one instance. */
-    private volatile ValidityReaders validityReaders = new ValidityReaders();
+    private volatile ValidityReaders threadsRelyingOnValidity = new ValidityReaders();
 
     private final Thread acquiringThread = Thread.currentThread();
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private final CompletableFuture<Boolean> closedFuture = new CompletableFuture<>();
-    private volatile Runnable stopListening = () -> {};
+    private volatile Runnable unsubscribeFromLeaseEvents = () -> {};
 
     /**
      * The check behind {@link #wasEndedByMaxHold}. Null for a leadership, a shard, and a single key of a multi-key
@@ -81,7 +81,7 @@ public final class Lease implements AutoCloseable {
     private volatile @Nullable Thread workThread;
 
     /**
-     * Who has interrupted the work's thread. Guarded by {@link #openLeases}, because the leases of nested work share one
+     * Who has interrupted the work's thread. Guarded by {@link #clientOpenLeases}, because the leases of nested work share one
      * thread's interrupt flag.
      */
     private InterruptSource interruptSource = InterruptSource.NOBODY;
@@ -93,7 +93,7 @@ public final class Lease implements AutoCloseable {
     private volatile Runnable beforeReleaseAction = () -> {};
 
     /** The {@link System#nanoTime} for which the next check of the deadline is scheduled. */
-    private volatile long nextCheckAtNanos = System.nanoTime();
+    private volatile long nextDeadlineCheckAtNanos = System.nanoTime();
 
     /**
      * The total time by which deadline checks have run behind schedule since a renewal became overdue. A large value
@@ -111,32 +111,32 @@ public final class Lease implements AutoCloseable {
      * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
      * The first grant alone would not do, because it is short if the lease was close to expiry at that time.
      */
-    private volatile Duration longestValidity;
+    private volatile Duration longestGrantedValidity;
 
     /**
      * Creates a lease that this process has acquired, and starts to watch its deadline. Call {@link #startRenewing} next, or
      * pass it the sidecar's responses with {@link #applyResponse}.
      *
      * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
-     * @param releaser sends the release, with its {@code keepFor}
-     * @param openLeases the open leases of the client, which contain this one until it is closed
+     * @param releaseSender sends the release, with its {@code keepFor}
+     * @param clientOpenLeases the open leases of the client, which contain this one until it is closed
      */
     Lease(
             String name,
             Held answer,
             long sentAtNanos,
-            Function<Duration, CompletableFuture<Response>> releaser,
+            Function<Duration, CompletableFuture<Response>> releaseSender,
             ScheduledExecutorService timer,
-            Set<Lease> openLeases) {
+            Set<Lease> clientOpenLeases) {
         this.name = name;
         this.initialGrant = answer;
-        this.releaser = releaser;
+        this.releaseSender = releaseSender;
         this.timer = timer;
-        this.openLeases = openLeases;
-        openLeases.add(this);
+        this.clientOpenLeases = clientOpenLeases;
+        clientOpenLeases.add(this);
         maxHold = answer.maxHold();
-        longestValidity = answer.validFor();
-        deadlineNanos = sentAtNanos + answer.waited().plus(longestValidity).toNanos();
+        longestGrantedValidity = answer.validFor();
+        deadlineNanos = sentAtNanos + answer.waited().plus(longestGrantedValidity).toNanos();
         scheduleDeadlineCheck();
     }
 
@@ -145,13 +145,13 @@ public final class Lease implements AutoCloseable {
         long token = Objects.requireNonNull(initialGrant.fencingTokens().get(key));
         Lease member = new Lease(
                 fence,
-                new Held("", token, 0, Duration.ZERO, longestValidity, false),
-                deadlineNanos - longestValidity.toNanos(),
+                new Held("", token, 0, Duration.ZERO, longestGrantedValidity, false),
+                deadlineNanos - longestGrantedValidity.toNanos(),
                 keepFor -> CompletableFuture.failedFuture(
                         new HoldfastException("several keys are released only together", null)),
                 timer,
-                openLeases);
-        member.validityReaders = validityReaders;
+                clientOpenLeases);
+        member.threadsRelyingOnValidity = threadsRelyingOnValidity;
         singleKeyLeases.add(member);
         stopReasonFuture.thenAccept(member::markLost);
         return member;
@@ -185,7 +185,7 @@ public final class Lease implements AutoCloseable {
     void startRenewing(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
         maxHoldCheck = new MaxHoldCheck(sidecar, initialGrant);
-        stopListening = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
+        unsubscribeFromLeaseEvents = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
         nextRenewal = schedule(refreshInterval(), () -> renewAndReschedule(request));
     }
 
@@ -269,7 +269,7 @@ public final class Lease implements AutoCloseable {
      * extended, so the release waits for one validity at most.
      */
     public Duration validFor() {
-        return timeUntil(validityReaders.registerCurrentThread(deadlineNanos));
+        return timeUntil(threadsRelyingOnValidity.registerCurrentThread(deadlineNanos));
     }
 
     /**
@@ -313,7 +313,7 @@ public final class Lease implements AutoCloseable {
         MaxHoldCheck check = maxHoldCheck;
         // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
         // consider the lease expired, and would not release it.
-        return check != null && check.wasLeaseEndedByMaxHold(longestValidity, this::extendDeadline);
+        return check != null && check.wasLeaseEndedByMaxHold(longestGrantedValidity, this::extendDeadline);
     }
 
     /**
@@ -350,7 +350,7 @@ public final class Lease implements AutoCloseable {
         for (long left = deadlineNanos - startedAtNanos; left > 0; left = deadlineNanos - System.nanoTime()) {
             try {
                 // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
-                releaser.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
+                releaseSender.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
                 return true;
             } catch (CompletionException e) {
                 if (!(e.getCause() instanceof IOException)
@@ -377,9 +377,9 @@ public final class Lease implements AutoCloseable {
         if (isClosed.getAndSet(true)) {
             return false;
         }
-        openLeases.remove(this);
+        clientOpenLeases.remove(this);
         closedFuture.complete(true);
-        stopListening.run();
+        unsubscribeFromLeaseEvents.run();
         cancel(nextRenewal);
         cancel(nextDeadlineCheck);
         singleKeyLeases.forEach(Lease::markClosed);
@@ -419,19 +419,19 @@ public final class Lease implements AutoCloseable {
             detachWorkThread();
             ended.complete(true);
             if (wasInterrupted || stopReasonFuture.isDone()) {
-                validityReaders.awaitReaders(deadlineNanos);
+                threadsRelyingOnValidity.awaitReaders(deadlineNanos);
             }
         }
         requireHeld(null);
     }
 
     private void interruptWorkThread() {
-        synchronized (openLeases) {
+        synchronized (clientOpenLeases) {
             Thread thread = workThread;
             if (thread != null) {
                 if (interruptSource == InterruptSource.NOBODY) {
                     boolean isFromApplication = thread.isInterrupted()
-                            && openLeases.stream()
+                            && clientOpenLeases.stream()
                                     .noneMatch(other -> other.workThread == thread
                                             && other.interruptSource == InterruptSource.CLIENT);
                     interruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
@@ -447,14 +447,14 @@ public final class Lease implements AutoCloseable {
      */
     private InterruptSource detachWorkThread() {
         Thread current = Thread.currentThread();
-        synchronized (openLeases) {
+        synchronized (clientOpenLeases) {
             workThread = null;
             InterruptSource cause = interruptSource;
             interruptSource = InterruptSource.NOBODY;
             if (cause == InterruptSource.CLIENT) {
                 Thread.interrupted();
                 // Interrupt the thread again if it also runs enclosing work under another lease that was lost too.
-                openLeases.stream()
+                clientOpenLeases.stream()
                         .filter(other -> other.workThread == current && other.stopReasonFuture.isDone())
                         .forEach(Lease::interruptWorkThread);
             }
@@ -509,11 +509,11 @@ public final class Lease implements AutoCloseable {
     /** Extends the deadline. It never moves back, because a validity that was granted earlier still holds. */
     private synchronized void extendDeadline(long sentAtNanos, Duration validFor) {
         singleKeyLeases.forEach(member -> member.extendDeadline(sentAtNanos, validFor));
-        validityReaders.removeExpired();
+        threadsRelyingOnValidity.removeExpired();
         long until = sentAtNanos + validFor.toNanos();
         if (until - deadlineNanos > 0) {
             deadlineNanos = until;
-            longestValidity = validFor.compareTo(longestValidity) > 0 ? validFor : longestValidity;
+            longestGrantedValidity = validFor.compareTo(longestGrantedValidity) > 0 ? validFor : longestGrantedValidity;
         }
     }
 
@@ -566,25 +566,25 @@ public final class Lease implements AutoCloseable {
      */
     private void scheduleDeadlineCheck() {
         long left = timeUntilWorkMustStop().toNanos();
-        long untilOverdue = left - longestValidity.toNanos() / 2;
-        long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, longestValidity.toNanos() / 20);
+        long untilOverdue = left - longestGrantedValidity.toNanos() / 2;
+        long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, longestGrantedValidity.toNanos() / 20);
         accumulatedStallNanos = untilOverdue > 0 ? 0 : totalStallNanos();
-        nextCheckAtNanos = System.nanoTime() + delay;
+        nextDeadlineCheckAtNanos = System.nanoTime() + delay;
         nextDeadlineCheck = schedule(Duration.ofNanos(delay), this::checkDeadline);
     }
 
     private long totalStallNanos() {
-        return accumulatedStallNanos + Math.max(0, System.nanoTime() - nextCheckAtNanos);
+        return accumulatedStallNanos + Math.max(0, System.nanoTime() - nextDeadlineCheckAtNanos);
     }
 
     private String describeExpiry() {
-        if (totalStallNanos() > longestValidity.toNanos() / 4) {
+        if (totalStallNanos() > longestGrantedValidity.toNanos() / 4) {
             return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
         // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
         // a renewal may still be in flight.
-        boolean isSidecarResponsive = System.nanoTime() - lastResponseAtNanos < longestValidity.toNanos() / 2;
+        boolean isSidecarResponsive = System.nanoTime() - lastResponseAtNanos < longestGrantedValidity.toNanos() / 2;
         return isSidecarResponsive
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
                 : "the sidecar did not answer in time";
@@ -601,7 +601,7 @@ public final class Lease implements AutoCloseable {
      */
     Duration refreshInterval(Duration pollAfter) {
         long usual = pollAfter.isZero()
-                ? longestValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
+                ? longestGrantedValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
                 : pollAfter.toNanos();
         // Renew earlier after a slow response, which has already used up a part of its validity.
         return Duration.ofNanos(Math.min(usual, Math.max(timeUntilWorkMustStop().toNanos() / 2, usual / 10)));
@@ -613,7 +613,7 @@ public final class Lease implements AutoCloseable {
      */
     private Duration timeUntilWorkMustStop() {
         // Read the validity before the deadline, because extendDeadline writes them in the opposite order.
-        Duration reserve = longestValidity.dividedBy(10);
+        Duration reserve = longestGrantedValidity.dividedBy(10);
         return Duration.ofNanos(deadlineNanos - System.nanoTime()).minus(reserve);
     }
 

@@ -21,7 +21,7 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
      * How many times to query again if the sidecar reports that a lease has ended, but not why. Its expiry timer, which
      * records the reason, may fire late.
      */
-    private static final int MAX_REASON_RETRIES = 5;
+    private static final int MAX_RETRIES_FOR_END_REASON = 5;
 
     /**
      * Blocks until the sidecar has reported why the lease ended, or has shown that the lease continues.
@@ -42,7 +42,7 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
                     return false; // A delayed renewal has reached the sidecar, so the lease continues.
                 }
                 Thread.sleep(held.validFor().plus(Holdfast.RETRY_DELAY).toMillis());
-            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
+            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN)) && retries++ < MAX_RETRIES_FOR_END_REASON) {
                 Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             } else {
                 return response.equals(new LeaseEnded(LeaseEnded.Reason.MAX_HOLD));

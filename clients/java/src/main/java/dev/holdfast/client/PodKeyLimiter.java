@@ -25,7 +25,7 @@ final class PodKeyLimiter {
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
     /** How long a call without priority waits before it may use the keys that are set aside for priority calls. */
-    private static final Duration RESERVED_KEYS_DELAY = Duration.ofMillis(100);
+    private static final Duration DELAY_BEFORE_USING_RESERVED_KEYS = Duration.ofMillis(100);
 
     private final Set<KeyReservation> priorityWaiters = new LinkedHashSet<>();
     private final Set<KeyReservation> regularWaiters = new LinkedHashSet<>();
@@ -61,7 +61,7 @@ final class PodKeyLimiter {
             // and the keys of all calls must then still fit into the pod's limit.
             boolean needsReservedKeys = addWaitingKeys(keyCount) && !hasPriority;
             if (needsReservedKeys) {
-                clock.sleep(RESERVED_KEYS_DELAY);
+                clock.sleep(DELAY_BEFORE_USING_RESERVED_KEYS);
             }
             enqueue(reservation, hasPriority, needsReservedKeys);
             isAdmitted = clock.await(reservation.admissionLatch, timeoutNanos);

@@ -56,7 +56,7 @@ final class PollBatcher {
     /** Whether the workers share a stream and batch their polls. It is reset if an older sidecar rejects a batch. */
     private volatile boolean isBatching;
 
-    private boolean isSending;
+    private boolean isBatchScheduledOrInFlight;
     private boolean isClosed;
 
     PollBatcher(ProcessEndpoints endpoints) {
@@ -122,7 +122,7 @@ final class PollBatcher {
      * Cancel the result to withdraw a poll that has not been sent.
      */
     CompletableFuture<Optional<Value>> poll(String lock, WorkerState worker) {
-        String token = worker.openFencingTokens().stream()
+        String token = worker.fencingTokensOfOpenLeases().stream()
                 .findAny() // A leader has one term at most.
                 .map(own -> ",\"fencingToken\":" + own)
                 .orElse("");
@@ -134,7 +134,7 @@ final class PollBatcher {
                 "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"' + fields + '}';
         PendingPoll poll = new PendingPoll(worker, json, new CompletableFuture<>());
         pendingPolls.add(poll);
-        if (!isSending) {
+        if (!isBatchScheduledOrInFlight) {
             scheduleBatch();
         }
         return poll.response;
@@ -144,7 +144,7 @@ final class PollBatcher {
      * Schedules the next batch. It avoids the common pool, which the application may keep busy for longer than a lease.
      */
     private void scheduleBatch() {
-        isSending = true;
+        isBatchScheduledOrInFlight = true;
         CompletableFuture.delayedExecutor(BATCH_DELAY_MILLIS, TimeUnit.MILLISECONDS, Runnable::run)
                 .execute(this::sendPendingPolls);
     }
@@ -160,8 +160,8 @@ final class PollBatcher {
                     .filter(poll -> !poll.response.isDone())
                     .toList();
             pendingPolls.clear();
-            isSending = !polls.isEmpty() && !isClosed;
-            if (!isSending) {
+            isBatchScheduledOrInFlight = !polls.isEmpty() && !isClosed;
+            if (!isBatchScheduledOrInFlight) {
                 return;
             }
         }
@@ -169,7 +169,7 @@ final class PollBatcher {
         endpoints.sendBatch(json).whenComplete((all, failure) -> {
             completePolls(polls, failure == null ? all.get("polls").items() : List.of(), failure);
             synchronized (this) {
-                isSending = false;
+                isBatchScheduledOrInFlight = false;
                 if (!pendingPolls.isEmpty()) {
                     scheduleBatch();
                 }

@@ -2,8 +2,8 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.KeyQueues.KeyQueue;
 import dev.holdfast.client.KeyQueues.QueueKind;
-import dev.holdfast.client.KeyQueues.TimedFailure;
-import dev.holdfast.client.KeyQueues.TimedRefusal;
+import dev.holdfast.client.KeyQueues.TimestampedFailure;
+import dev.holdfast.client.KeyQueues.TimestampedRefusal;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -73,7 +73,7 @@ final class QueuedCall {
      * The minimum time that a non-waiting request (a probe or a final attempt) waits for a permit of its queue, even if
      * the call's timeout has already passed.
      */
-    private static final Duration MIN_PERMIT_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration MIN_WAIT_FOR_PERMIT = Duration.ofSeconds(1);
 
     /**
      * The outcome of a call.
@@ -81,7 +81,7 @@ final class QueuedCall {
      * @param lease empty if the call has not acquired its keys
      * @param refusal null unless the sidecar has refused the keys
      */
-    record Result(Optional<Lease> lease, @Nullable TimedRefusal refusal) {}
+    record Result(Optional<Lease> lease, @Nullable TimestampedRefusal refusal) {}
 
     /** Sends the call to the sidecar, with all retries. */
     interface AcquireAttempt {
@@ -94,7 +94,7 @@ final class QueuedCall {
     private final List<String> keys;
     private final boolean holdsOtherKey;
     private final long startedAtNanos;
-    private final Duration timeout;
+    private final Duration retryTimeout;
 
     /**
      * Creates the call on the thread that will run it.
@@ -110,7 +110,7 @@ final class QueuedCall {
         this.holdsOtherKey = holdfast.currentThreadHoldsAnyKey();
         this.keys = keys;
         this.startedAtNanos = startedAtNanos;
-        this.timeout = timeout;
+        this.retryTimeout = timeout;
     }
 
     static int cappedKeyCount(List<String> keys) {
@@ -140,7 +140,7 @@ final class QueuedCall {
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
             AcquireAttempt waiting = () -> sendWithProbe(attempt, nonWaitingAttempt, false);
             Result result = kind == QueueKind.WATCH_HOLDER
-                    ? sendUnlessAlreadyRefused(waiting)
+                    ? sendUnlessEarlierCallWasRefused(waiting)
                     : acquirePermitsAndSend(kind, keys, wait, waiting);
             return result != null
                     ? result
@@ -180,7 +180,7 @@ final class QueuedCall {
     }
 
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
-        if (!queue.acquirePermit(Math.max(remainingNanos(timeout), MIN_PERMIT_TIMEOUT.toNanos()))) {
+        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_WAIT_FOR_PERMIT.toNanos()))) {
             throw PodKeyLimiter.overloadError();
         }
     }
@@ -216,19 +216,19 @@ final class QueuedCall {
      * the meantime, the holder is alive, so this returns null without sending. If a call ahead of it found the sidecar
      * unavailable after this call's timeout had passed, this throws the same error.
      */
-    private @Nullable Result sendUnlessAlreadyRefused(AcquireAttempt attempt) throws InterruptedException {
+    private @Nullable Result sendUnlessEarlierCallWasRefused(AcquireAttempt attempt) throws InterruptedException {
         try (KeyQueue queue = joinQueue(QueueKind.WATCH_HOLDER, keys.get(0))) {
             if (!queue.acquirePermit(Long.MAX_VALUE)) {
                 return null;
             }
             try {
-                TimedRefusal refusal = queue.lastRefusal;
-                TimedFailure failure = queue.lastFailure;
+                TimestampedRefusal refusal = queue.lastRefusal;
+                TimestampedFailure failure = queue.lastFailure;
                 if (refusal != null && refusal.receivedAtNanos() - startedAtNanos >= 0) {
                     return null;
                 }
                 if (failure != null
-                        && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(timeout)) {
+                        && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(retryTimeout)) {
                     HoldfastException shared = failure.exception();
                     throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
                 }
@@ -247,7 +247,7 @@ final class QueuedCall {
         long waitEndedAtNanos = clock.nanoTime();
         acquirePermitOrThrow(finalQueue);
         try {
-            TimedRefusal refusal = finalQueue.lastRefusal;
+            TimestampedRefusal refusal = finalQueue.lastRefusal;
             if (refusal != null
                     && refusal.sentAtNanos() - startedAtNanos >= 0
                     && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_SHARED_REFUSAL_AGE_NANOS) {
@@ -269,7 +269,7 @@ final class QueuedCall {
             return result;
         } catch (HoldfastException e) {
             if (e.getCause() instanceof IOException) {
-                queue.lastFailure = new TimedFailure(e, clock.nanoTime());
+                queue.lastFailure = new TimestampedFailure(e, clock.nanoTime());
             }
             throw e;
         }
@@ -280,7 +280,7 @@ final class QueuedCall {
      */
     private Result reserveKeysAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
         PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveKeys(
-                cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(timeout), Holdfast.RETRY_DELAY.toNanos()));
+                cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));
         Optional<Lease> lease = Optional.empty();
         try {
             Result result = attempt.send();

@@ -12,13 +12,13 @@ final class ShardBackoff {
     private static final long MAX_DELAY_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A failure that comes more than this long after the previous one resets the delay to its initial value. */
-    private static final long RESET_AFTER_NANOS = Duration.ofMinutes(5).toNanos();
+    private static final long BACKOFF_RESET_AFTER_NANOS = Duration.ofMinutes(5).toNanos();
 
     private long delayNanos;
     private long lastFailureAtNanos;
 
     void recordFailure(long now) {
-        delayNanos = delayNanos == 0 || now - lastFailureAtNanos > RESET_AFTER_NANOS
+        delayNanos = delayNanos == 0 || now - lastFailureAtNanos > BACKOFF_RESET_AFTER_NANOS
                 ? INITIAL_DELAY_NANOS
                 : Math.min(2 * delayNanos, MAX_DELAY_NANOS);
         lastFailureAtNanos = now;

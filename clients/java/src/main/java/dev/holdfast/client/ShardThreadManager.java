@@ -126,7 +126,7 @@ final class ShardThreadManager {
     /**
      * Resigns the shards whose work does not run, so that their next owners need not wait for the validity to expire.
      */
-    void resignIdleShards(ShardAssignment shardAssignment, long sentAtNanos) {
+    void resignShardsWithoutRunningWork(ShardAssignment shardAssignment, long sentAtNanos) {
         shardAssignment.shards().forEach((number, assignedShard) -> {
             ShardThread previous = latestThreadsByShard.get(number);
             if (previous == null || previous.hasEnded()) {
@@ -149,7 +149,7 @@ final class ShardThreadManager {
 
     /** Returns the time until the next poll. */
     Duration nextPollDelay() {
-        Duration maxInterval = workerState.isIdIgnoredBySidecar() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
+        Duration maxInterval = workerState.sidecarIgnoresWorkerIds() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
         return runningThreads().stream()
                 .map(ShardThread::lease)
                 .filter(Lease::isHeld)

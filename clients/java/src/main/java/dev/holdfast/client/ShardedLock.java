@@ -1,6 +1,6 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Holdfast.TimestampedResponse;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import java.lang.System.Logger;
@@ -68,7 +68,7 @@ public final class ShardedLock {
         try {
             // Poll once to verify that the lock has mode Shards. If it had mode Leader, the resign request at the end
             // of this call would give up this pod's leadership.
-            holdfast.sendUntilResponse(lock, this::pollWithoutWorker);
+            holdfast.sendUntilResponse(lock, this::pollWithoutWorkerId);
             new ShardRun(work).runUntilStopped();
         } finally {
             isRunning.set(false);
@@ -84,7 +84,7 @@ public final class ShardedLock {
      * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not respond
      */
     public void join() throws InterruptedException {
-        holdfast.sendWithRetries(lock, this::pollWithoutWorker);
+        holdfast.sendWithRetries(lock, this::pollWithoutWorkerId);
     }
 
     /**
@@ -107,7 +107,7 @@ public final class ShardedLock {
         }
     }
 
-    private CompletableFuture<Response> pollWithoutWorker() {
+    private CompletableFuture<Response> pollWithoutWorkerId() {
         return rootSidecar.pollShards(lock, acceptsMoreShards);
     }
 
@@ -124,8 +124,8 @@ public final class ShardedLock {
                 new ShardThreadManager(lock, holdfast, sidecar, worker, latestThreadsByShard);
         private final Runnable closeEventStream = sidecar.subscribeToLock(lock, worker::wake);
         private volatile boolean isShuttingDown;
-        private boolean hasLeft;
-        private Optional<TimedResponse> leaveResponse = Optional.empty();
+        private boolean hasSentLeaveRequest;
+        private Optional<TimestampedResponse> leaveResponse = Optional.empty();
 
         ShardRun(ShardWork work) {
             this.work = work;
@@ -136,14 +136,14 @@ public final class ShardedLock {
             try {
                 String reported = "";
                 while (true) {
-                    TimedResponse reply =
+                    TimestampedResponse reply =
                             worker.poll(holdfast, lock, () -> sidecar.pollShards(lock, acceptsMoreShards));
                     ShardAssignment shardAssignment = (ShardAssignment) reply.response();
-                    if (!shardAssignment.unassignedReason().isEmpty()
-                            && !shardAssignment.unassignedReason().equals(reported)) {
-                        LOG.log(Level.WARNING, "{0}: {1}", lock, shardAssignment.unassignedReason());
+                    if (!shardAssignment.noShardsReason().isEmpty()
+                            && !shardAssignment.noShardsReason().equals(reported)) {
+                        LOG.log(Level.WARNING, "{0}: {1}", lock, shardAssignment.noShardsReason());
                     }
-                    reported = shardAssignment.unassignedReason();
+                    reported = shardAssignment.noShardsReason();
                     shardThreads.applyAssignment(
                             shardAssignment, reply.sentAtNanos(), work, this::leaveIfShuttingDown, worker::wake);
                     worker.sleepUnlessWoken(shardThreads.nextPollDelay());
@@ -153,7 +153,7 @@ public final class ShardedLock {
                 shardThreads.stopAllWork();
                 leaveOnce()
                         .ifPresent(reply ->
-                                shardThreads.resignIdleShards((ShardAssignment) reply.response(), reply.sentAtNanos()));
+                                shardThreads.resignShardsWithoutRunningWork((ShardAssignment) reply.response(), reply.sentAtNanos()));
                 pollUntilAllWorkEnded();
                 closeEventStream.run(); // The sidecar takes the disconnect as proof that all work has ended.
             }
@@ -165,15 +165,15 @@ public final class ShardedLock {
          */
         private void pollUntilAllWorkEnded() {
             Duration delay = Holdfast.RETRY_DELAY;
-            while (!worker.isIdIgnoredBySidecar()
+            while (!worker.sidecarIgnoresWorkerIds()
                     && !shardThreads
                             .whenAllEnded()
                             .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
                             .join()) {
-                Optional<TimedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
+                Optional<TimestampedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
                 reply.ifPresent(it -> {
                     shardThreads.updateRunningShards((ShardAssignment) it.response(), it.sentAtNanos());
-                    shardThreads.resignIdleShards((ShardAssignment) it.response(), it.sentAtNanos());
+                    shardThreads.resignShardsWithoutRunningWork((ShardAssignment) it.response(), it.sentAtNanos());
                 });
                 delay = reply.isPresent() ? worker.pollInterval() : Holdfast.RETRY_DELAY;
             }
@@ -194,10 +194,10 @@ public final class ShardedLock {
          * Ends this pod's membership on the first call. Returns the sidecar's response, which lists the shards that the
          * pod still had; empty if that request failed.
          */
-        private synchronized Optional<TimedResponse> leaveOnce() {
-            if (!hasLeft) {
-                hasLeft = true;
-                if (worker.isIdIgnoredBySidecar()) {
+        private synchronized Optional<TimestampedResponse> leaveOnce() {
+            if (!hasSentLeaveRequest) {
+                hasSentLeaveRequest = true;
+                if (worker.sidecarIgnoresWorkerIds()) {
                     // Disconnect first: an older sidecar counts the end of a stream as a poll, which would make the pod
                     // a member again.
                     closeEventStream.run();
@@ -209,13 +209,13 @@ public final class ShardedLock {
             return leaveResponse;
         }
 
-        private Optional<TimedResponse> sendBestEffort(Supplier<CompletableFuture<Response>> request) {
+        private Optional<TimestampedResponse> sendBestEffort(Supplier<CompletableFuture<Response>> request) {
             long sentAtNanos = System.nanoTime();
             try {
                 Response answer = request.get()
                         .orTimeout(SHUTDOWN_REQUEST_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
                         .join();
-                return Optional.of(new TimedResponse(answer, sentAtNanos));
+                return Optional.of(new TimestampedResponse(answer, sentAtNanos));
             } catch (CompletionException e) {
                 LOG.log(Level.DEBUG, () -> "the sidecar did not respond while this pod leaves " + lock, e);
                 return Optional.empty();

@@ -28,7 +28,7 @@ interface Sidecar {
      * not.
      */
     default boolean delaysHandOverForWork(WorkerState worker) {
-        return !worker.isIdIgnoredBySidecar();
+        return !worker.sidecarIgnoresWorkerIds();
     }
 
     /**
@@ -127,7 +127,7 @@ interface Sidecar {
          * result, with its request ID, for all retries of one request. A restarted sidecar may resume a lease whose
          * response never arrived, and a retry with a new ID would mistake that lease for another process's.
          */
-        static WaitOptions forVanishedHolder() {
+        static WaitOptions waitingUntilHolderRenews() {
             return new WaitOptions(Duration.ZERO, WAIT_FOR_VANISHED, newRequestId(), false);
         }
 
@@ -135,7 +135,7 @@ interface Sidecar {
          * Returns the options of {@code tryAcquire}. The request waits only if the holder's renewal is overdue, which
          * suggests that the holder has crashed.
          */
-        static WaitOptions forOverdueHolder() {
+        static WaitOptions waitingOnlyIfHolderIsOverdue() {
             return new WaitOptions(Duration.ZERO, WAIT_FOR_OVERDUE, newRequestId(), false);
         }
 
@@ -162,7 +162,7 @@ interface Sidecar {
             return new WaitOptions(Duration.ZERO, "", requestId, true);
         }
 
-        boolean hasWaitFor() {
+        boolean hasWaitForCondition() {
             return !waitFor.isEmpty();
         }
     }
@@ -223,18 +223,18 @@ interface Sidecar {
          */
         record DuplicateRequest() implements Response {}
 
-        /** The sidecar has rejected {@link WaitOptions#forOverdueHolder} as malformed, as versions up to 0.0.5 do. */
+        /** The sidecar has rejected {@link WaitOptions#waitingOnlyIfHolderIsOverdue} as malformed, as versions up to 0.0.5 do. */
         record UnsupportedWaitFor() implements Response {}
 
         /**
          * The pod does not hold the lock.
          *
          * @param isKeptAfterRelease whether the last holder released the key with a {@code keepFor} that has not passed yet
-         * @param isContended whether competing callers have split the votes of the Redis nodes, so that perhaps none of
+         * @param isVoteSplit whether competing callers have split the votes of the Redis nodes, so that perhaps none of
          *     them holds the key
          * @param retryAfter how long the current lease of the key's holder lasts if it is not renewed
          */
-        record NotHeld(String reason, boolean isKeptAfterRelease, boolean isContended, Duration retryAfter)
+        record NotHeld(String reason, boolean isKeptAfterRelease, boolean isVoteSplit, Duration retryAfter)
                 implements Response {
 
             NotHeld(String reason, boolean isKeptAfterRelease) {
@@ -247,9 +247,9 @@ interface Sidecar {
          *
          * @param shardCount how many shards the lock has
          * @param shards by shard number, including those that are being handed over
-         * @param unassignedReason the sidecar's explanation of why this pod gets no shards; usually empty
+         * @param noShardsReason the sidecar's explanation of why this pod gets no shards; usually empty
          */
-        record ShardAssignment(int shardCount, Map<Integer, AssignedShard> shards, String unassignedReason)
+        record ShardAssignment(int shardCount, Map<Integer, AssignedShard> shards, String noShardsReason)
                 implements Response {}
 
         /**

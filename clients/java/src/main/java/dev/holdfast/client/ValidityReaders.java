@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 final class ValidityReaders {
 
     /** The methods in which the threads of a ThreadPoolExecutor and of a ForkJoinPool wait for a task. */
-    private static final Set<String> IDLE_POOL_METHOD_NAMES = Set.of("getTask", "awaitWork");
+    private static final Set<String> IDLE_POOL_THREAD_METHOD_NAMES = Set.of("getTask", "awaitWork");
 
     private final Map<Thread, Long> deadlinesByThread = new ConcurrentHashMap<>();
 
@@ -68,7 +68,7 @@ final class ValidityReaders {
     private static boolean hasFinishedTask(Thread thread) {
         return !thread.isAlive()
                 || Stream.of(thread.getStackTrace())
-                        .anyMatch(frame -> IDLE_POOL_METHOD_NAMES.contains(frame.getMethodName())
+                        .anyMatch(frame -> IDLE_POOL_THREAD_METHOD_NAMES.contains(frame.getMethodName())
                                 && frame.getClassName().matches(".*\\.(ThreadPoolExecutor|ForkJoinPool)"));
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Holdfast.TimestampedResponse;
 import dev.holdfast.client.Sidecar.Response;
 import java.time.Duration;
 import java.util.List;
@@ -42,7 +42,7 @@ final class WorkerState {
         openLeases.add(lease);
     }
 
-    List<Long> openFencingTokens() {
+    List<Long> fencingTokensOfOpenLeases() {
         openLeases.removeIf(Lease::isClosed);
         return openLeases.stream().map(Lease::fencingToken).toList();
     }
@@ -52,14 +52,14 @@ final class WorkerState {
      * its validity is used up, and new work would lose the lease at once. In that case this polls once more, unless
      * work is already running.
      */
-    TimedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
+    TimestampedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
-        TimedResponse reply = holdfast.sendUntilResponse(lock, request);
-        boolean isStale = !isIdIgnoredBySidecar() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
+        TimestampedResponse reply = holdfast.sendUntilResponse(lock, request);
+        boolean isStale = !sidecarIgnoresWorkerIds() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
         boolean hasTerm = reply.response() instanceof Response.Held
                 || (reply.response() instanceof Response.ShardAssignment shardAssignment
                         && !shardAssignment.shards().isEmpty());
-        return isStale && hasTerm && openFencingTokens().isEmpty() ? holdfast.sendUntilResponse(lock, request) : reply;
+        return isStale && hasTerm && fencingTokensOfOpenLeases().isEmpty() ? holdfast.sendUntilResponse(lock, request) : reply;
     }
 
     /** Stores the poll interval from a response, which is zero if the response has none. */
@@ -82,7 +82,7 @@ final class WorkerState {
     }
 
     /**
-     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #isIdIgnoredBySidecar ignores worker
+     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #sidecarIgnoresWorkerIds ignores worker
      * IDs}.
      */
     Duration pollInterval() {
@@ -93,7 +93,7 @@ final class WorkerState {
      * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar reports the leadership to
      * every process of its pod, and its hand-overs do not wait for stopping work. Also true before the first response.
      */
-    boolean isIdIgnoredBySidecar() {
+    boolean sidecarIgnoresWorkerIds() {
         return pollInterval.isZero();
     }
 

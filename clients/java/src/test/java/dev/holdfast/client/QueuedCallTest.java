@@ -72,7 +72,7 @@ class QueuedCallTest {
     void requestsNameTheirProcessAndTheirCancellation() throws IOException {
         try (ServerSocket server = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
             HttpSidecar sidecar = new HttpSidecar(URI.create("http://127.0.0.1:" + server.getLocalPort()));
-            WaitOptions waitOptions = WaitOptions.forVanishedHolder();
+            WaitOptions waitOptions = WaitOptions.waitingUntilHolderRenews();
             String pid = "Holdfast-Pid: " + ProcessHandle.current().pid();
 
             sidecar.acquire("lock", "key", waitOptions);
