@@ -17,7 +17,7 @@ record Fence(String lockName, long token, FenceTable table) {
      * The order in which transactions lock fence rows, to prevent deadlocks. It must be the same in all library
      * versions.
      */
-    static final Comparator<Fence> LOCK_ORDER =
+    static final Comparator<Fence> ROW_LOCKING_ORDER =
             Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
 
     /**

@@ -27,7 +27,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * How many times storing a new token may time out on the row lock of the previous holder's transactions before it
      * fails.
      */
-    private static final int MAX_LOCK_TIMEOUTS = 2;
+    private static final int MAX_ROW_LOCK_TIMEOUT_COUNT = 2;
 
     /** The SQLSTATE codes with which the supported databases report a missing table or schema. */
     private static final Set<String> MISSING_TABLE_SQL_STATES =
@@ -47,11 +47,11 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     record LockNameColumn(String name, String sqlType, String whereCondition, int maxNameBytes) {}
 
     final Connection connection;
-    private final LockNameColumn column;
+    private final LockNameColumn lockNameColumn;
 
     FenceSession(Connection connection, LockNameColumn column) {
         this.connection = connection;
-        this.column = column;
+        this.lockNameColumn = column;
     }
 
     /**
@@ -98,10 +98,10 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /** Stores the token in auto-commit mode, unless the row meanwhile holds an equal or greater one. */
-    void advanceToken(Fence fence, boolean hasRow) throws SQLException {
+    void storeTokenIfNewer(Fence fence, boolean hasRow) throws SQLException {
         String sql = hasRow
-                ? "UPDATE $table SET token = ? WHERE " + column.whereCondition() + " AND token < ?"
-                : "INSERT INTO $table (token, " + column.name() + ") VALUES (?, ?)";
+                ? "UPDATE $table SET token = ? WHERE " + lockNameColumn.whereCondition() + " AND token < ?"
+                : "INSERT INTO $table (token, " + lockNameColumn.name() + ") VALUES (?, ?)";
         try (PreparedStatement statement =
                 connection.prepareStatement(fence.table().substituteInto(sql))) {
             statement.setLong(1, fence.token());
@@ -114,25 +114,25 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /**
-     * Whether the error means that {@link #advanceToken} lost a race for the row, or that the lock name does not fit the
+     * Whether the error means that {@link #storeTokenIfNewer} lost a race for the row, or that the lock name does not fit the
      * column.
      */
-    boolean isConflict(SQLException e) {
+    boolean isTokenWriteConflict(SQLException e) {
         return sqlState(e).matches("(22|23|40)...");
     }
 
-    /** Whether the error means that {@link #advanceToken} timed out waiting for another transaction's row lock. */
+    /** Whether the error means that {@link #storeTokenIfNewer} timed out waiting for another transaction's row lock. */
     abstract boolean isLockTimeout(SQLException e);
 
     /**
-     * Handles a lock timeout of {@link #advanceToken}: terminates the previous holder's transactions if the database allows
+     * Handles a lock timeout of {@link #storeTokenIfNewer}: terminates the previous holder's transactions if the database allows
      * it. Returns if the caller should retry, and throws if more waiting is pointless.
      *
      * @param previous the previous holder's fence
      * @param timeoutCount the number of lock timeouts so far
      */
     void evictPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
-        if (timeoutCount >= MAX_LOCK_TIMEOUTS) {
+        if (timeoutCount >= MAX_ROW_LOCK_TIMEOUT_COUNT) {
             throw new SQLTransientException(
                     "the last holder of " + previous.lockName()
                             + " has a transaction open; try again when it has ended,"
@@ -168,7 +168,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * Whether the text consists only of setup statements, such as {@code SET TRANSACTION}, that neither read nor write
      * data. They may have to precede the transaction's first query, so no token check may run before them.
      */
-    boolean isSetupOnly(SqlText text) {
+    boolean hasOnlySetupStatements(SqlText text) {
         return false;
     }
 
@@ -209,7 +209,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     // Helpers for subclasses.
 
     final String rowKey(Fence fence) {
-        return fence.rowKey(column.maxNameBytes());
+        return fence.rowKey(lockNameColumn.maxNameBytes());
     }
 
     /** Reads the stored token with a row-locking SQL clause, and throws unless it equals the fence's token. */
@@ -222,7 +222,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
 
     private long readStoredToken(Fence fence, String clause) throws SQLException {
         String sql = fence.table()
-                .substituteInto("SELECT token FROM $table WHERE " + column.whereCondition() + " " + clause);
+                .substituteInto("SELECT token FROM $table WHERE " + lockNameColumn.whereCondition() + " " + clause);
         try (PreparedStatement query = connection.prepareStatement(sql)) {
             query.setString(1, rowKey(fence));
             try (ResultSet rows = query.executeQuery()) {
@@ -268,7 +268,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     final String createTableSql(Fence fence) {
-        return "CREATE TABLE " + fence.table().name() + " (" + column.name() + " " + column.sqlType()
+        return "CREATE TABLE " + fence.table().name() + " (" + lockNameColumn.name() + " " + lockNameColumn.sqlType()
                 + " PRIMARY KEY, token BIGINT NOT NULL)";
     }
 

@@ -64,7 +64,7 @@ final class FencedConnection {
         @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
         public final @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Throwable {
             Object[] arguments = given == null ? new Object[0] : given;
-            heldConnection.beforeCall();
+            heldConnection.beforeJdbcCall();
             return switch (method.getName()) {
                 case "equals" -> proxy == arguments[0];
                 case "hashCode" -> System.identityHashCode(proxy);
@@ -154,7 +154,7 @@ final class FencedConnection {
                     try (connection) {
                         transactionGuard.beforeClose();
                     } finally {
-                        heldConnections.prune();
+                        heldConnections.pruneAndGetRemaining();
                     }
                 }
                 default -> {
@@ -200,7 +200,7 @@ final class FencedConnection {
                 case "clearBatch" -> batchSql.clear();
                 case "executeBatch", "executeLargeBatch" -> {
                     List<String> texts = batchSql.isEmpty() ? List.of(preparedSql) : batchSql;
-                    texts.forEach(heldConnection::beforeSql);
+                    texts.forEach(heldConnection::recordIfSqlAltersSession);
                     return transactionGuard.execute(statement, texts, true, () -> {
                         batchSql.clear();
                         return invokeTarget(method, arguments);
@@ -208,7 +208,7 @@ final class FencedConnection {
                 }
                 case "execute", "executeQuery", "executeUpdate", "executeLargeUpdate" -> {
                     String text = sqlArgument(arguments).orElse(preparedSql);
-                    heldConnection.beforeSql(text);
+                    heldConnection.recordIfSqlAltersSession(text);
                     return transactionGuard.execute(
                             statement, List.of(text), false, () -> invokeTarget(method, arguments));
                 }

@@ -186,9 +186,9 @@ public final class FencedDataSource implements DataSource {
         SQLException heldConnectionError = null;
         for (HeldConnection connection : heldConnections.forCurrentThreadIfSameDatabase()) {
             try {
-                Optional<List<Fence>> stored = connection.tryLend(table, idle -> PendingFence.storeAll(pending, idle));
+                Optional<List<Fence>> stored = connection.tryLendForStoringTokens(table, idle -> PendingFence.storeAll(pending, idle));
                 if (stored.isPresent()) {
-                    return outer.withUnconfirmed(stored.get(), pending, connection.databaseId());
+                    return outer.withTokensToConfirm(stored.get(), pending, connection.databaseId());
                 }
             } catch (StaleTokenException | SQLTransientException e) {
                 throw e; // Another connection would fail in the same way.
@@ -211,7 +211,7 @@ public final class FencedDataSource implements DataSource {
     @Override
     public Connection getConnection() throws SQLException {
         Connection connection = delegate.getConnection();
-        if (!currentThreadFences().unconfirmed().isEmpty()) {
+        if (!currentThreadFences().tokensToConfirmOnNewConnection().isEmpty()) {
             try {
                 threadFences.set(currentThreadFences().confirmTokensOn(connection));
             } catch (SQLException e) {

@@ -26,8 +26,8 @@ final class H2Session extends FenceSession {
     }
 
     @Override
-    boolean isConflict(SQLException e) {
-        return super.isConflict(e) || e.getErrorCode() == CONCURRENT_UPDATE_ERROR_CODE;
+    boolean isTokenWriteConflict(SQLException e) {
+        return super.isTokenWriteConflict(e) || e.getErrorCode() == CONCURRENT_UPDATE_ERROR_CODE;
     }
 
     @Override

@@ -22,7 +22,7 @@ final class HeldConnection {
             "(?is)(?:[\\s(]++|--[^\r\n]*+|(?>/\\*(?!M?!).*?\\*/))*+(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|SET LOCAL)\\b");
 
     /** An action that stores tokens through a borrowed connection, and returns their fences. */
-    interface Borrower {
+    interface TokenStoreAction {
         List<Fence> use(Connection connection) throws SQLException;
     }
 
@@ -58,7 +58,7 @@ final class HeldConnection {
      * Records whether a thread other than the owner uses the connection, which then can no longer be borrowed to store
      * tokens. Called before each JDBC call of the application.
      */
-    void beforeCall() {
+    void beforeJdbcCall() {
         if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
             lendingLock.lock();
             try {
@@ -69,7 +69,7 @@ final class HeldConnection {
         }
     }
 
-    void beforeSql(String sql) {
+    void recordIfSqlAltersSession(String sql) {
         if (!isSessionAltered) {
             int end = sql.indexOf(';');
             isSessionAltered = !SESSION_NEUTRAL_STATEMENT.matcher(sql).lookingAt()
@@ -119,7 +119,7 @@ final class HeldConnection {
      * schema change may have altered which table the name refers to. Returns the action's result, or empty if the
      * connection is unsuitable.
      */
-    Optional<List<Fence>> tryLend(FenceTable table, Borrower borrower) throws SQLException {
+    Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction) throws SQLException {
         lendingLock.lock();
         try {
             boolean canLend = !isUsedByOtherThread
@@ -127,7 +127,7 @@ final class HeldConnection {
                     && (!isSchemaChanged || table.nameParts().size() > 1)
                     && !transactionGuard.hasUncommittedWork()
                     && !connection.isReadOnly();
-            return canLend ? Optional.of(borrower.use(connection)) : Optional.empty();
+            return canLend ? Optional.of(tokenStoreAction.use(connection)) : Optional.empty();
         } finally {
             lendingLock.unlock();
         }

@@ -17,13 +17,13 @@ final class HeldConnections {
     private final ThreadLocal<@Nullable List<WeakReference<HeldConnection>>> threadConnections = new ThreadLocal<>();
 
     void add(HeldConnection connection) {
-        List<WeakReference<HeldConnection>> open = new ArrayList<>(prune());
+        List<WeakReference<HeldConnection>> open = new ArrayList<>(pruneAndGetRemaining());
         open.add(new WeakReference<>(connection));
         threadConnections.set(open);
     }
 
     List<HeldConnection> forCurrentThread() {
-        return prune().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
+        return pruneAndGetRemaining().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
     }
 
     /**
@@ -43,7 +43,7 @@ final class HeldConnections {
     }
 
     /** Removes the connections that this thread no longer holds, and returns the remaining ones. */
-    List<WeakReference<HeldConnection>> prune() {
+    List<WeakReference<HeldConnection>> pruneAndGetRemaining() {
         List<WeakReference<HeldConnection>> open =
                 Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);
         open.removeIf(reference -> {

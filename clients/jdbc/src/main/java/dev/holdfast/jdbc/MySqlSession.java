@@ -61,12 +61,12 @@ final class MySqlSession extends FenceSession {
 
     @Override
     @SuppressWarnings("try") // The resource only restores the setting.
-    void advanceToken(Fence fence, boolean hasRow) throws SQLException {
+    void storeTokenIfNewer(Fence fence, boolean hasRow) throws SQLException {
         requireSupportedServer(readServerVariables());
         requireInnoDbTable(fence);
         execute("SET @holdfast_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1");
         try (SqlCleanup end = () -> execute("SET SESSION innodb_lock_wait_timeout = @holdfast_wait")) {
-            super.advanceToken(fence, hasRow);
+            super.storeTokenIfNewer(fence, hasRow);
         }
     }
 
@@ -112,9 +112,9 @@ final class MySqlSession extends FenceSession {
     }
 
     @Override
-    boolean isConflict(SQLException e) {
+    boolean isTokenWriteConflict(SQLException e) {
         // Connector/J reports a lock timeout with the SQLSTATE of a deadlock.
-        return !isLockTimeout(e) && (super.isConflict(e) || e.getErrorCode() == ROW_CHANGED_ERROR_CODE);
+        return !isLockTimeout(e) && (super.isTokenWriteConflict(e) || e.getErrorCode() == ROW_CHANGED_ERROR_CODE);
     }
 
     @Override
@@ -159,7 +159,7 @@ final class MySqlSession extends FenceSession {
 
     /** Accepts only SET TRANSACTION as a setup statement, because any other SET can call a function that writes. */
     @Override
-    boolean isSetupOnly(SqlText text) {
+    boolean hasOnlySetupStatements(SqlText text) {
         return !text.statements().isEmpty() && text.allStatementsStartWith(SET_TRANSACTION);
     }
 

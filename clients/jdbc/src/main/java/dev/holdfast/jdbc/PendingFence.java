@@ -11,7 +11,7 @@ record PendingFence(Fence fence, BooleanSupplier isLockHeld) {
 
     /** Whether the list has a fence with the same lock name and token, in any table. */
     boolean isContainedIn(List<Fence> fences) {
-        return fences.stream().anyMatch(other -> Fence.LOCK_ORDER.compare(fence, other) == 0);
+        return fences.stream().anyMatch(other -> Fence.ROW_LOCKING_ORDER.compare(fence, other) == 0);
     }
 
     /**

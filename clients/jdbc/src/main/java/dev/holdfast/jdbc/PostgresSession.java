@@ -33,7 +33,7 @@ final class PostgresSession extends FenceSession {
      * snapshots would see that as a concurrent update. The three statements are sent in one round trip, so the process
      * cannot stall between them.
      */
-    private static final String ADVANCE_TOKEN_SQL = """
+    private static final String STORE_TOKEN_IF_NEWER_SQL = """
             BEGIN ISOLATION LEVEL READ COMMITTED;
             INSERT INTO $table AS f (lock, token) SELECT ?, ? FROM set_config('lock_timeout', '500ms', true)
             ON CONFLICT (lock) DO UPDATE SET token = excluded.token WHERE f.token < excluded.token;
@@ -80,7 +80,7 @@ final class PostgresSession extends FenceSession {
             "(CREATE (UNIQUE )?INDEX|DROP INDEX|REINDEX \\w+) CONCURRENTLY |VACUUM |ALTER SYSTEM |(CREATE|DROP) (DATABASE|TABLESPACE) ");
 
     /** The number of lock timeouts after which a new holder gives up, if its role may not terminate other sessions. */
-    private static final int MAX_LOCK_TIMEOUTS_WITHOUT_PRIVILEGE = 6;
+    private static final int MAX_ROW_LOCK_TIMEOUT_COUNT_WITHOUT_PRIVILEGE = 6;
 
     // PostgreSQL's SQLSTATE codes.
     private static final String LOCK_TIMEOUT_SQL_STATE = "55P03";
@@ -120,9 +120,9 @@ final class PostgresSession extends FenceSession {
     }
 
     @Override
-    void advanceToken(Fence fence, boolean hasRow) throws SQLException {
+    void storeTokenIfNewer(Fence fence, boolean hasRow) throws SQLException {
         try (PreparedStatement statement =
-                connection.prepareStatement(fence.table().substituteInto(ADVANCE_TOKEN_SQL))) {
+                connection.prepareStatement(fence.table().substituteInto(STORE_TOKEN_IF_NEWER_SQL))) {
             statement.setString(1, rowKey(fence));
             statement.setLong(2, fence.token());
             statement.execute();
@@ -137,7 +137,7 @@ final class PostgresSession extends FenceSession {
     }
 
     @Override
-    boolean isConflict(SQLException e) {
+    boolean isTokenWriteConflict(SQLException e) {
         return sqlState(e).startsWith("40");
     }
 
@@ -155,7 +155,7 @@ final class PostgresSession extends FenceSession {
             if (!sqlState(e).equals(INSUFFICIENT_PRIVILEGE_SQL_STATE)) {
                 throw e;
             }
-            if (timeoutCount >= MAX_LOCK_TIMEOUTS_WITHOUT_PRIVILEGE) {
+            if (timeoutCount >= MAX_ROW_LOCK_TIMEOUT_COUNT_WITHOUT_PRIVILEGE) {
                 throw new SQLTransientException(
                         "the last holder of " + previous.lockName()
                                 + " has a transaction open, and this role may not end"
@@ -211,7 +211,7 @@ final class PostgresSession extends FenceSession {
     }
 
     @Override
-    boolean isSetupOnly(SqlText text) {
+    boolean hasOnlySetupStatements(SqlText text) {
         return !text.statements().isEmpty() && text.allStatementsStartWith(SETUP_STATEMENT);
     }
 

@@ -10,27 +10,27 @@ import java.util.stream.Stream;
 /**
  * The fences that guard the transactions that one thread begins. Immutable.
  *
- * @param fences the active fences, sorted by {@link Fence#LOCK_ORDER}
- * @param unconfirmed the tokens that were stored through a connection that the thread already held. A routing
+ * @param fences the active fences, sorted by {@link Fence#ROW_LOCKING_ORDER}
+ * @param tokensToConfirmOnNewConnection the tokens that were stored through a connection that the thread already held. A routing
  *     DataSource may have switched to another database since that connection was opened, which only a new connection
  *     can reveal.
- * @param databaseId the identity of the database in which the unconfirmed tokens were stored
+ * @param tokenDatabaseId the identity of the database in which the unconfirmed tokens were stored
  */
-record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String databaseId) {
+record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewConnection, String tokenDatabaseId) {
 
     static final ThreadFences NONE = new ThreadFences(List.of(), List.of(), "");
 
     ThreadFences withFences(List<Fence> stored) {
-        return withUnconfirmed(stored, List.of(), databaseId);
+        return withTokensToConfirm(stored, List.of(), tokenDatabaseId);
     }
 
-    ThreadFences withUnconfirmed(List<Fence> stored, List<PendingFence> tokens, String storedInDatabaseId) {
+    ThreadFences withTokensToConfirm(List<Fence> stored, List<PendingFence> tokens, String storedInDatabaseId) {
         return new ThreadFences(
                 Stream.concat(fences.stream(), stored.stream())
                         .distinct()
-                        .sorted(Fence.LOCK_ORDER)
+                        .sorted(Fence.ROW_LOCKING_ORDER)
                         .toList(),
-                Stream.concat(unconfirmed.stream(), tokens.stream()).toList(),
+                Stream.concat(tokensToConfirmOnNewConnection.stream(), tokens.stream()).toList(),
                 storedInDatabaseId);
     }
 
@@ -41,13 +41,13 @@ record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String d
      */
     ThreadFences confirmTokensOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()
-                && HeldConnection.databaseIdOf(connection).equals(databaseId)) {
+                && HeldConnection.databaseIdOf(connection).equals(tokenDatabaseId)) {
             // The connection may have joined an open transaction, which storing a token would end.
             return NONE.withFences(fences);
         }
         List<Fence> stored;
         try {
-            stored = PendingFence.storeAll(unconfirmed, connection);
+            stored = PendingFence.storeAll(tokensToConfirmOnNewConnection, connection);
         } catch (StaleTokenException | SQLTransientException e) {
             throw e;
         } catch (SQLException e) {
@@ -56,7 +56,7 @@ record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String d
         }
         List<Fence> kept = new ArrayList<>(stored);
         for (Fence fence : fences) {
-            boolean isConfirmed = unconfirmed.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
+            boolean isConfirmed = tokensToConfirmOnNewConnection.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
             if (isConfirmed || (!stored.contains(fence) && TokenWriter.isTokenStored(fence, connection))) {
                 kept.add(fence);
             }

@@ -103,10 +103,10 @@ final class TokenWriter {
                 throw session.tokenNotPersistedError(fence, conflict);
             }
             try {
-                session.advanceToken(fence, stored != FenceSession.NO_TOKEN);
+                session.storeTokenIfNewer(fence, stored != FenceSession.NO_TOKEN);
                 attempts++;
             } catch (SQLException e) {
-                if (session.isConflict(e)) {
+                if (session.isTokenWriteConflict(e)) {
                     conflict = e;
                     attempts++;
                 } else if (session.isLockTimeout(e) && isHeld.getAsBoolean()) {

@@ -46,7 +46,7 @@ final class TransactionGuard {
     private final Supplier<List<Fence>> currentFences;
 
     /** Whether the application has changed auto-commit from on to off, and therefore commits through this wrapper. */
-    private boolean isApplicationManaged;
+    private boolean isTransactionManagedByApplication;
 
     /** Whether the application has called {@code setAutoCommit(false)}, even if auto-commit was already off. */
     private boolean isManualCommitRequested;
@@ -55,7 +55,7 @@ final class TransactionGuard {
     private boolean hasTransactionBegun;
 
     /** Whether a commit or rollback has come since the last call of {@link Connection#setAutoCommit}. */
-    private boolean hasTransactionEnded;
+    private boolean hasTransactionEndedSinceSetAutoCommit;
 
     /** Whether this transaction needs no further check for a lagging replica. */
     private boolean isReplicaLagChecked;
@@ -87,13 +87,13 @@ final class TransactionGuard {
 
     /** Whether the application has begun a transaction, even an empty one. JPA may send nothing until the commit. */
     boolean isTransactionOpen() throws SQLException {
-        return hasUncommittedWork() || (isManualCommitRequested && !hasTransactionEnded);
+        return hasUncommittedWork() || (isManualCommitRequested && !hasTransactionEndedSinceSetAutoCommit);
     }
 
     void setAutoCommit(boolean on) throws SQLException {
         boolean wasOn = connection.getAutoCommit();
         if (on && !wasOn) { // Enabling auto-commit commits the open transaction.
-            if (!hasTransactionEnded) {
+            if (!hasTransactionEndedSinceSetAutoCommit) {
                 markTransactionBegun(); // The transaction may contain only a COPY, which uses no JDBC statement.
             }
             verifyTokensBeforeCommit();
@@ -101,8 +101,8 @@ final class TransactionGuard {
             session().validateApplicationTransaction();
         }
         connection.setAutoCommit(on);
-        hasTransactionEnded = false;
-        isApplicationManaged = !on && (isApplicationManaged || wasOn);
+        hasTransactionEndedSinceSetAutoCommit = false;
+        isTransactionManagedByApplication = !on && (isTransactionManagedByApplication || wasOn);
         isManualCommitRequested = !on;
     }
 
@@ -132,7 +132,7 @@ final class TransactionGuard {
             connection.rollback();
         } catch (SQLException refused) {
             // JTA forbids the rollback and commits later, so this is the last chance to check the tokens.
-            if (isApplicationManaged && !connection.isClosed()) {
+            if (isTransactionManagedByApplication && !connection.isClosed()) {
                 verifyAndLockTokens(fences);
             }
         }
@@ -143,7 +143,7 @@ final class TransactionGuard {
      * which it can write without this wrapper noticing.
      */
     void beforeUnwrap() throws SQLException {
-        if (!isApplicationManaged && isGuarded() && !connection.getAutoCommit()) {
+        if (!isTransactionManagedByApplication && hasActiveFences() && !connection.getAutoCommit()) {
             beforeStatement(false);
         }
     }
@@ -174,7 +174,7 @@ final class TransactionGuard {
      * Treats a write through an updatable ResultSet like a statement. Guarded work may not do it in auto-commit mode.
      */
     void beforeRowChange() throws SQLException {
-        if (isGuarded() && connection.getAutoCommit()) {
+        if (hasActiveFences() && connection.getAutoCommit()) {
             throw writeOutsideTransactionError(null);
         }
         if (!connection.getAutoCommit()) {
@@ -189,9 +189,9 @@ final class TransactionGuard {
     @Nullable
     Object execute(Statement statement, Iterable<String> sqlTexts, boolean isBatch, SqlCall call) throws Throwable {
         boolean isSetupOnly = false;
-        if (isGuarded()) {
+        if (hasActiveFences()) {
             for (String sql : sqlTexts) {
-                isSetupOnly = session().isSetupOnly(parseAndValidate(sql, isBatch)) && !isBatch;
+                isSetupOnly = session().hasOnlySetupStatements(parseAndValidate(sql, isBatch)) && !isBatch;
             }
         }
         if (!connection.getAutoCommit()) {
@@ -204,12 +204,12 @@ final class TransactionGuard {
     }
 
     void beforeAddBatch(String sql) throws SQLException {
-        if (isGuarded()) {
+        if (hasActiveFences()) {
             parseAndValidate(sql, true);
         }
     }
 
-    private boolean isGuarded() {
+    private boolean hasActiveFences() {
         return !currentFences.get().isEmpty() || (hasTransactionBegun && !transactionFences.isEmpty());
     }
 
@@ -244,17 +244,17 @@ final class TransactionGuard {
             isKnownWritable = false; // A setup statement may make the transaction read-only.
             return;
         }
-        if (!isApplicationManaged && !isExternalTransactionValidated) {
+        if (!isTransactionManagedByApplication && !isExternalTransactionValidated) {
             session().validateExternalTransaction();
             isExternalTransactionValidated = true;
         }
-        if (!isApplicationManaged && (isKnownWritable || !session().isReadOnlyWithoutWrites())) {
+        if (!isTransactionManagedByApplication && (isKnownWritable || !session().isReadOnlyWithoutWrites())) {
             isKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagChecked) {
             // Only read-only transactions need a check for replica lag. Any other transaction has its token checked,
             // and that fails on a replica.
-            if (!isApplicationManaged || connection.isReadOnly()) {
+            if (!isTransactionManagedByApplication || connection.isReadOnly()) {
                 session().rejectLaggingReplica(transactionFences);
             }
             isReplicaLagChecked = true;
@@ -363,7 +363,7 @@ final class TransactionGuard {
     private void resetTransactionState() {
         hasTransactionBegun = false;
         hasSavepointOrSchemaChange = false;
-        hasTransactionEnded = true;
+        hasTransactionEndedSinceSetAutoCommit = true;
         isReplicaLagChecked = false;
         isExternalTransactionValidated = false;
         isKnownWritable = false;
