@@ -84,12 +84,12 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
          * Completes when {@link #unlockedOrExtended} does, or after {@code lockAtMostFor} has expired and the key has been
          * released.
          */
-        private final CompletableFuture<Void> finished;
+        private final CompletableFuture<Void> unlockedExtendedOrExpired;
 
         HeldTaskLock(ReacquiringKey key, LockConfiguration config) {
             super(config);
             this.key = key;
-            finished = unlockedOrExtended
+            unlockedExtendedOrExpired = unlockedOrExtended
                     .orTimeout(config.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
                     .exceptionallyAsync(timeout -> {
                         LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", config.getName());
@@ -109,7 +109,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
                         lockConfiguration.getName(),
                         lockConfiguration.getLockAtLeastFor());
             }
-            key.closeAfter(remaining.compareTo(MAX_KEEP_FOR) < 0 ? remaining : MAX_KEEP_FOR);
+            key.releaseAndKeepLockedFor(remaining.compareTo(MAX_KEEP_FOR) < 0 ? remaining : MAX_KEEP_FOR);
         }
 
         private Duration heldDuration() {
@@ -128,7 +128,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             // ShedLock forbids the caller to unlock after extend, even if the extension failed. So unlock here, or the
             // key would keep being reacquired.
             doUnlock();
-            finished.join();
+            unlockedExtendedOrExpired.join();
             return Optional.empty();
         }
     }

@@ -27,7 +27,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * The minimum time for which Holdfast's lock is held while the previous provider acquires its lock, even if
      * {@code lockAtMostFor} is shorter. Connection pools commonly wait 30 s for a connection.
      */
-    private static final Duration PREVIOUS_LOCK_TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK = Duration.ofMinutes(1);
 
     private static final Duration UNLIMITED_LOCK_DURATION = Duration.ofDays(36_500);
 
@@ -62,7 +62,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
                 ClockProvider.now(),
                 terms.getName(),
-                atMost.compareTo(PREVIOUS_LOCK_TIMEOUT) > 0 ? atMost : PREVIOUS_LOCK_TIMEOUT,
+                atMost.compareTo(MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK) > 0 ? atMost : MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK,
                 Duration.ZERO));
         if (provisional.isEmpty()) {
             return Optional.empty();

@@ -37,7 +37,7 @@ final class ReacquiringKey {
     private final String lockName;
     private final String key;
     private final long firstAcquiredAtNanos = System.nanoTime();
-    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private final CompletableFuture<Void> closedFuture = new CompletableFuture<>();
 
     // Guarded by this.
     private Lease lease;
@@ -52,7 +52,7 @@ final class ReacquiringKey {
 
     static ReacquiringKey of(Holdfast holdfast, String lockName, String key, Lease lease) {
         ReacquiringKey held = new ReacquiringKey(holdfast, lockName, key, lease);
-        held.adoptLease(lease);
+        held.trySetCurrentLease(lease);
         return held;
     }
 
@@ -60,13 +60,13 @@ final class ReacquiringKey {
     synchronized boolean awaitHeld(Duration timeout) {
         long deadline = System.nanoTime() + timeout.toNanos();
         try {
-            while (!closed.isDone() && !lease.isHeld() && deadline - System.nanoTime() > 0) {
+            while (!closedFuture.isDone() && !lease.isHeld() && deadline - System.nanoTime() > 0) {
                 TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        return !closed.isDone() && lease.isHeld();
+        return !closedFuture.isDone() && lease.isHeld();
     }
 
     /**
@@ -74,7 +74,7 @@ final class ReacquiringKey {
      * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_KEEP_FOR}, or the release fails,
      * this process enforces the delay itself: it holds or reacquires the key until the delay has passed.
      */
-    void closeAfter(Duration delay) {
+    void releaseAndKeepLockedFor(Duration delay) {
         long deadline = System.nanoTime() + delay.toNanos();
         Lease last = lease();
         boolean canRedisEnforceDelay = delay.compareTo(MIN_KEEP_FOR) >= 0;
@@ -93,7 +93,7 @@ final class ReacquiringKey {
     void close() {
         Lease last;
         synchronized (this) {
-            closed.complete(null);
+            closedFuture.complete(null);
             if (reacquireThread != null) {
                 reacquireThread.interrupt();
             }
@@ -108,8 +108,8 @@ final class ReacquiringKey {
     }
 
     /** Makes a lease the current one. Returns false if the key is already closed. */
-    private synchronized boolean adoptLease(Lease next) {
-        if (closed.isDone()) {
+    private synchronized boolean trySetCurrentLease(Lease next) {
+        if (closedFuture.isDone()) {
             return false;
         }
         lease = next;
@@ -126,7 +126,7 @@ final class ReacquiringKey {
     }
 
     private synchronized void startReacquiring(Lease lost) {
-        if (!closed.isDone() && reacquireThread == null && lease.equals(lost)) {
+        if (!closedFuture.isDone() && reacquireThread == null && lease.equals(lost)) {
             Thread thread = new Thread(() -> reacquire(lost), "holdfast-shedlock");
             thread.setDaemon(true);
             reacquireThread = thread;
@@ -143,7 +143,7 @@ final class ReacquiringKey {
             }
             lost.close();
             Lease next = retryUntilPresent(() -> holdfast.acquire(lockName, key, ACQUIRE_TIMEOUT));
-            if (adoptLease(next)) {
+            if (trySetCurrentLease(next)) {
                 LOG.log(Level.INFO, "the lock of {0} is held again", key);
                 enforceMaxHold();
             } else {
@@ -161,7 +161,7 @@ final class ReacquiringKey {
     /** Repeats a call until it has a result, or until {@link #close} interrupts this thread. */
     private <T> T retryUntilPresent(RetriedCall<T> call) throws InterruptedException {
         Level level = Level.WARNING;
-        while (!closed.isDone()) {
+        while (!closedFuture.isDone()) {
             try {
                 Optional<T> result = call.run();
                 if (result.isPresent()) {
@@ -198,8 +198,8 @@ final class ReacquiringKey {
 
     /** Runs the action after a delay. Closing the key cancels the timer. */
     private void scheduleUnlessClosed(long delayNanos, Runnable action) {
-        closed.copy().completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS).thenRunAsync(() -> {
-            if (!closed.isDone()) {
+        closedFuture.copy().completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS).thenRunAsync(() -> {
+            if (!closedFuture.isDone()) {
                 action.run();
             }
         });
