@@ -17,8 +17,8 @@ final class AsyncListenerCall implements Runnable {
 
     private final Runnable listener;
     private final long submittedAtNanos = System.nanoTime();
-    private final CompletableFuture<Thread> claimingThread = new CompletableFuture<>();
-    private final CompletableFuture<Boolean> done = new CompletableFuture<>();
+    private final CompletableFuture<Thread> runningOrCancellingThread = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> doneFuture = new CompletableFuture<>();
 
     AsyncListenerCall(Runnable listener) {
         this.listener = listener;
@@ -26,11 +26,11 @@ final class AsyncListenerCall implements Runnable {
 
     @Override
     public void run() {
-        if (claimingThread.complete(Thread.currentThread())) {
+        if (runningOrCancellingThread.complete(Thread.currentThread())) {
             try {
                 listener.run();
             } finally {
-                done.complete(true);
+                doneFuture.complete(true);
             }
         }
     }
@@ -39,24 +39,24 @@ final class AsyncListenerCall implements Runnable {
      * Waits briefly for the executor to start the call, and otherwise runs it on this thread. The executor may be busy
      * with the very work that the listener is meant to stop.
      */
-    void runUnlessStarted() {
-        await(claimingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS));
+    void runHereUnlessExecutorStartsIt() {
+        await(runningOrCancellingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS));
         run();
     }
 
     /** Prevents the call from running. Has no effect once it has started. */
     void cancel() {
-        if (claimingThread.complete(Thread.currentThread())) {
-            done.complete(true);
+        if (runningOrCancellingThread.complete(Thread.currentThread())) {
+            doneFuture.complete(true);
         }
     }
 
     boolean isDone() {
-        return done.isDone();
+        return doneFuture.isDone();
     }
 
     boolean isRunningOnCurrentThread() {
-        return !isDone() && claimingThread.isDone() && claimingThread.join() == Thread.currentThread();
+        return !isDone() && runningOrCancellingThread.isDone() && runningOrCancellingThread.join() == Thread.currentThread();
     }
 
     /**
@@ -65,7 +65,7 @@ final class AsyncListenerCall implements Runnable {
      * @param deadlineNanos a {@link System#nanoTime} value
      */
     void await(long deadlineNanos) {
-        await(done, deadlineNanos);
+        await(doneFuture, deadlineNanos);
     }
 
     private static void await(CompletableFuture<?> future, long deadlineNanos) {

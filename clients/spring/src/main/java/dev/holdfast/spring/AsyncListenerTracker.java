@@ -39,7 +39,7 @@ final class AsyncListenerTracker implements BeanPostProcessor {
     private final ThreadLocal<@Nullable List<AsyncListenerCall>> pendingCalls = new ThreadLocal<>();
 
     /** Invokes a listener. If it is asynchronous, its call is added to {@code pending}. */
-    void track(List<AsyncListenerCall> pending, Runnable listener) {
+    void invokeAndCollectAsyncCalls(List<AsyncListenerCall> pending, Runnable listener) {
         pendingCalls.set(pending);
         try {
             listener.run();

@@ -31,7 +31,7 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.CircularReferences");
 
     private final ConfigurableListableBeanFactory beanFactory;
-    private final Map<String, Object> earlyProxies = new ConcurrentHashMap<>();
+    private final Map<String, Object> earlyProxiesByBeanName = new ConcurrentHashMap<>();
 
     CircularReferenceProxyPostProcessor(ConfigurableListableBeanFactory beanFactory) {
         this.beanFactory = beanFactory;
@@ -46,7 +46,7 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
     @Override
     public Object getEarlyBeanReference(Object bean, String name) {
         if (GuardAdvisor.isAppliedTo(bean)) {
-            earlyProxies.put(name, bean);
+            earlyProxiesByBeanName.put(name, bean);
         }
         return bean;
     }
@@ -57,11 +57,11 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
      */
     @Override
     public @Nullable Object postProcessAfterInitialization(Object bean, String name) {
-        Object proxy = earlyProxies.remove(name);
+        Object proxy = earlyProxiesByBeanName.remove(name);
         if (proxy == null) {
             return bean;
         }
-        if (!(beanFactory instanceof AbstractBeanFactory factory) || !canProxyAllEndpoints(proxy)) {
+        if (!(beanFactory instanceof AbstractBeanFactory factory) || !canProxyAllScheduledAndListenerMethods(proxy)) {
             LOG.log(
                     Level.WARNING,
                     "schedulers and listeners call the bean {0} without @LeaderOnly and @Locked, because it is part of a"
@@ -80,7 +80,7 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
      * Whether all scheduled and message listener methods can be called through the proxy. Spring refuses to call a
      * private method through a proxy, and a final method would see the proxy's fields instead of the bean's.
      */
-    private static boolean canProxyAllEndpoints(Object proxy) {
+    private static boolean canProxyAllScheduledAndListenerMethods(Object proxy) {
         return AopUtils.isCglibProxy(proxy)
                 && Stream.of(ReflectionUtils.getUniqueDeclaredMethods(AopUtils.getTargetClass(proxy)))
                         .filter(method -> (method.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL)) != 0)

@@ -129,7 +129,7 @@ final class ElectionRunner implements SmartLifecycle {
             electionThread = null;
             stopped = lastElectionThread;
         }
-        if (stopped != null && isCalledFromTermWork()) {
+        if (stopped != null && isCalledFromListenerOrLeaderWork()) {
             new Thread(() -> interruptAndJoin(stopped), "holdfast-stop").start();
         } else if (stopped != null) {
             interruptAndJoin(stopped);
@@ -140,12 +140,12 @@ final class ElectionRunner implements SmartLifecycle {
      * Whether the calling thread runs the election, a listener or a {@link LeaderOnly} method. The term cannot end
      * until those return, so such a thread would deadlock if it waited for the end.
      */
-    private boolean isCalledFromTermWork() {
+    private boolean isCalledFromListenerOrLeaderWork() {
         Thread current = Thread.currentThread();
         return current == lastElectionThread
                 || current == revocationThread
                 || listener.isRunningOnCurrentThread()
-                || latestTerm().filter(LeaderTerm::hasRunOnCurrentThread).isPresent();
+                || latestTerm().filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent();
     }
 
     /**
@@ -154,7 +154,7 @@ final class ElectionRunner implements SmartLifecycle {
      */
     @Override
     public void stop(Runnable callback) {
-        if (isCalledFromTermWork()) {
+        if (isCalledFromListenerOrLeaderWork()) {
             SmartLifecycle.super.stop(callback);
         } else {
             new Thread(() -> SmartLifecycle.super.stop(callback), "holdfast-stop").start();

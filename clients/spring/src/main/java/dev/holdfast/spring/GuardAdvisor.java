@@ -82,18 +82,18 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 .takeFirstRun(guardedMethod.method())
                 .ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
-        if (term.filter(LeaderTerm::hasRunOnCurrentThread).isPresent()) {
+        if (term.filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent()) {
             // A call from within another @LeaderOnly method always runs. Otherwise a hand-over could make the outer
             // method skip a part of its work.
             return currentLease.proceedWithLease(invocation, term.get().lease);
         }
-        if (term.isEmpty() || !term.get().tryEnterRun(guardedMethod.method())) {
+        if (term.isEmpty() || !term.get().tryRegisterActiveRun(guardedMethod.method())) {
             return null;
         }
         try {
             return currentLease.proceedWithLease(invocation, term.get().lease);
         } finally {
-            term.get().exitRun();
+            term.get().unregisterActiveRun();
         }
     }
 
@@ -103,7 +103,7 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
         boolean refreshesJpaSessions = OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
         if (refreshesJpaSessions) {
-            OpenJpaSessions.prepareForKeyWait(guardedMethod.method());
+            OpenJpaSessions.prepareBeforeWaitingForKey(guardedMethod.method());
         }
         LockedCall locked = new LockedCall(invocation, refreshesJpaSessions);
         try {

@@ -24,8 +24,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
     private final ConfigurableListableBeanFactory beanFactory;
     private final Environment environment;
     private final JoinedElections elections;
-    private final Map<Method, GuardedMethod> guardsByMethod = new ConcurrentHashMap<>();
-    private final Map<Class<?>, List<GuardedMethod>> guardsByClass = new ConcurrentHashMap<>();
+    private final Map<Method, GuardedMethod> guardedMethodsByMethod = new ConcurrentHashMap<>();
+    private final Map<Class<?>, List<GuardedMethod>> guardedMethodsByClass = new ConcurrentHashMap<>();
 
     /**
      * For each bean with {@link Locked} or {@link LeaderOnly} methods, one of those methods. After startup, each of
@@ -47,7 +47,7 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      */
     GuardedMethod register(Method method) {
         GuardedMethod guardedMethod =
-                guardsByMethod.computeIfAbsent(method, absent -> GuardedMethod.of(method, environment));
+                guardedMethodsByMethod.computeIfAbsent(method, absent -> GuardedMethod.of(method, environment));
         if (guardedMethod.keyExpression().isEmpty()) {
             elections.join(guardedMethod.lockName());
         }
@@ -55,13 +55,13 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
     }
 
     List<GuardedMethod> leaderOnlyMethods() {
-        return guardsByMethod.values().stream()
+        return guardedMethodsByMethod.values().stream()
                 .filter(guardedMethod -> guardedMethod.keyExpression().isEmpty())
                 .toList();
     }
 
     List<String> mutexLockNames() {
-        return guardsByMethod.values().stream()
+        return guardedMethodsByMethod.values().stream()
                 .filter(guardedMethod -> guardedMethod.keyExpression().isPresent())
                 .map(GuardedMethod::lockName)
                 .toList();
@@ -89,10 +89,10 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      * @throws IllegalStateException if one of them would run without its lock
      */
     List<GuardedMethod> registerClass(Class<?> type) {
-        if (!guardsByClass.containsKey(type)) {
-            guardsByClass.put(type, findAndValidate(type));
+        if (!guardedMethodsByClass.containsKey(type)) {
+            guardedMethodsByClass.put(type, findAndValidate(type));
         }
-        return guardsByClass.getOrDefault(type, List.of());
+        return guardedMethodsByClass.getOrDefault(type, List.of());
     }
 
     private List<GuardedMethod> findAndValidate(Class<?> type) {

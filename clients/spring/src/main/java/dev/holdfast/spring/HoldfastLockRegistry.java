@@ -140,7 +140,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
 
         private volatile long lastUsedNanos = System.nanoTime();
         private @Nullable Lease lease;
-        private boolean hasInterruptedOwner;
+        private boolean hasInterruptedOwnerThread;
 
         KeyLock(String key) {
             this.key = key.isEmpty() ? EMPTY_KEY_SUBSTITUTE : key;
@@ -228,15 +228,15 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
                 warnIfMultipleHolders(held);
                 lease = held;
                 Thread owner = Thread.currentThread();
-                held.lost().thenRun(() -> interruptOwner(held, owner));
-                held.onClientClose(() -> interruptOwner(held, owner));
+                held.lost().thenRun(() -> interruptOwnerThread(held, owner));
+                held.onClientClose(() -> interruptOwnerThread(held, owner));
             });
             return acquired.isPresent();
         }
 
-        private synchronized void interruptOwner(Lease lost, Thread owner) {
+        private synchronized void interruptOwnerThread(Lease lost, Thread owner) {
             if (lease == lost) {
-                hasInterruptedOwner = true;
+                hasInterruptedOwnerThread = true;
                 owner.interrupt();
             }
         }
@@ -245,8 +245,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         private synchronized Lease detachLease() {
             Lease last = Objects.requireNonNull(lease);
             lease = null;
-            if (hasInterruptedOwner) {
-                hasInterruptedOwner = false;
+            if (hasInterruptedOwnerThread) {
+                hasInterruptedOwnerThread = false;
                 Thread.interrupted(); // Clears an interrupt that the work did not notice.
             }
             return last;

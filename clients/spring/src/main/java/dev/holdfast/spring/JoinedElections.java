@@ -23,7 +23,7 @@ final class JoinedElections implements SmartLifecycle {
     private final BeanFactory beanFactory;
     private final Set<String> lockNames = new ConcurrentSkipListSet<>();
     private final Map<String, ElectionRunner> runnersByLock = new ConcurrentHashMap<>();
-    private final List<ElectionRunner> ownedRunners = new CopyOnWriteArrayList<>();
+    private final List<ElectionRunner> runnersCreatedHere = new CopyOnWriteArrayList<>();
     private volatile boolean isStarted;
 
     JoinedElections(BeanFactory beanFactory) {
@@ -78,10 +78,10 @@ final class JoinedElections implements SmartLifecycle {
                 .ifAvailable(holdfast -> lockNames.forEach(lock -> runnersByLock.computeIfAbsent(lock, absent -> {
                     ElectionRunner election =
                             new ElectionRunner(holdfast, lock, term -> new ElectionRunner.TermListener() {});
-                    ownedRunners.add(election);
+                    runnersCreatedHere.add(election);
                     return election;
                 })));
-        ownedRunners.forEach(ElectionRunner::start);
+        runnersCreatedHere.forEach(ElectionRunner::start);
     }
 
     @Override
@@ -97,7 +97,7 @@ final class JoinedElections implements SmartLifecycle {
     private CompletableFuture<Void> stopAll() {
         isStarted = false;
         List<CompletableFuture<Boolean>> stops = new ArrayList<>();
-        for (ElectionRunner election : ownedRunners) {
+        for (ElectionRunner election : runnersCreatedHere) {
             CompletableFuture<Boolean> stopped = new CompletableFuture<>();
             election.stop(() -> stopped.complete(true));
             stops.add(stopped);
@@ -107,6 +107,6 @@ final class JoinedElections implements SmartLifecycle {
 
     @Override
     public boolean isRunning() {
-        return isStarted || ownedRunners.stream().anyMatch(ElectionRunner::isRunning);
+        return isStarted || runnersCreatedHere.stream().anyMatch(ElectionRunner::isRunning);
     }
 }

@@ -22,17 +22,17 @@ final class LeaderTerm {
      * two pods do not fire at the same instant, so a successor that took over sooner could repeat a short scheduled
      * task.
      */
-    private static final Duration MIN_HOLD_AFTER_RUN_START = Duration.ofMillis(500);
+    private static final Duration MIN_LEADERSHIP_AFTER_RUN_START = Duration.ofMillis(500);
 
     private static final long POLL_INTERVAL_MILLIS = 20;
 
     final Lease lease;
     private final Leader leader;
     private final Consumer<Method> onLongRun;
-    private final CountDownLatch ended = new CountDownLatch(1);
+    private final CountDownLatch termEndedLatch = new CountDownLatch(1);
     private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
     private final Set<Thread> interruptedThreads = new HashSet<>();
-    private long lastRunStartNanos = System.nanoTime() - MIN_HOLD_AFTER_RUN_START.toNanos();
+    private long lastRunStartNanos = System.nanoTime() - MIN_LEADERSHIP_AFTER_RUN_START.toNanos();
 
     /**
      * One running call of a {@link LeaderOnly} method.
@@ -57,18 +57,18 @@ final class LeaderTerm {
     }
 
     boolean isLeader() {
-        return ended.getCount() > 0 && lease.isHeld();
+        return termEndedLatch.getCount() > 0 && lease.isHeld();
     }
 
     /**
      * Marks the term as ended, so that no new {@link LeaderOnly} call can start. Does not wait for calls in progress.
      */
     void markEnded() {
-        ended.countDown();
+        termEndedLatch.countDown();
     }
 
     void awaitEnd() throws InterruptedException {
-        while (!ended.await(1, TimeUnit.SECONDS)) {
+        while (!termEndedLatch.await(1, TimeUnit.SECONDS)) {
             reportLongRuns();
         }
     }
@@ -86,9 +86,9 @@ final class LeaderTerm {
 
     /**
      * Registers a {@link LeaderOnly} call on the calling thread if the term is active. If this returns true, the caller
-     * must call {@link #exitRun}.
+     * must call {@link #unregisterActiveRun}.
      */
-    synchronized boolean tryEnterRun(Method method) {
+    synchronized boolean tryRegisterActiveRun(Method method) {
         if (!isLeader()) {
             return false;
         }
@@ -97,11 +97,11 @@ final class LeaderTerm {
         return true;
     }
 
-    synchronized boolean hasRunOnCurrentThread() {
+    synchronized boolean hasActiveRunOnCurrentThread() {
         return runsByThread.containsKey(Thread.currentThread());
     }
 
-    synchronized void exitRun() {
+    synchronized void unregisterActiveRun() {
         reportLongRuns();
         runsByThread.remove(Thread.currentThread());
         if (interruptedThreads.remove(Thread.currentThread())) {
@@ -117,9 +117,9 @@ final class LeaderTerm {
     synchronized void endAndAwaitRuns() {
         markEnded();
         long startNanos = System.nanoTime();
-        while (!runsByThread.isEmpty() || System.nanoTime() - lastRunStartNanos < MIN_HOLD_AFTER_RUN_START.toNanos()) {
-            boolean isCovered = lease.isHeld() || lease.isHandingOver();
-            if (!isCovered || exceedsHandOverTimeout(startNanos)) {
+        while (!runsByThread.isEmpty() || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
+            boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
+            if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
                 runsByThread.keySet().stream().filter(interruptedThreads::add).forEach(Thread::interrupt);
             }
             try {

@@ -33,7 +33,7 @@ final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
     @Override
     public void acquired(Lease lease) {
         if (OptionalLibrary.JPA.isPresent()
-                && !TransactionChecks.isAfterCompletion()
+                && !TransactionChecks.isAfterTransactionCompletion()
                 && OpenJpaSessions.haveStaleEntities()) {
             warnOnce(
                     lease,

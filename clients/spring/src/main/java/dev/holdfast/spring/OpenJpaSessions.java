@@ -21,7 +21,7 @@ final class OpenJpaSessions {
 
     /**
      * The key of a thread-bound marker, which means that this thread's entities will be refreshed once the lock is
-     * acquired. It is bound from {@link #prepareForKeyWait} to {@link #clearRefreshPending}.
+     * acquired. It is bound from {@link #prepareBeforeWaitingForKey} to {@link #clearRefreshPending}.
      */
     private static final String REFRESH_PENDING_KEY = OpenJpaSessions.class.getName();
 
@@ -65,7 +65,7 @@ final class OpenJpaSessions {
      * @throws IllegalStateException if {@link #refreshEntities} would lose unsaved changes, or the JPA provider is not
      *     Hibernate
      */
-    static void prepareForKeyWait(Method method) {
+    static void prepareBeforeWaitingForKey(Method method) {
         for (EntityManager entityManager : threadEntityManagers()) {
             if (!isHibernate(entityManager)) {
                 throw GuardedMethod.cannotGuardError(

@@ -28,18 +28,18 @@ import org.springframework.util.ReflectionUtils;
  */
 final class SelfInvocationDetector extends ClassVisitor {
 
-    private final String ownerInternalName;
-    private final Map<String, GuardedMethod> guardsBySignature;
+    private final String scannedClassInternalName;
+    private final Map<String, GuardedMethod> guardedMethodsBySignature;
 
     /**
      * Creates a visitor for one class of the bean's hierarchy.
      *
-     * @param guardsBySignature the guarded methods, keyed by name plus JVM descriptor, including those of their bridge methods
+     * @param guardedMethodsBySignature the guarded methods, keyed by name plus JVM descriptor, including those of their bridge methods
      */
-    private SelfInvocationDetector(Class<?> type, Map<String, GuardedMethod> guardsBySignature) {
+    private SelfInvocationDetector(Class<?> type, Map<String, GuardedMethod> guardedMethodsBySignature) {
         super(SpringAsmInfo.ASM_VERSION);
-        this.ownerInternalName = Type.getInternalName(type);
-        this.guardsBySignature = guardsBySignature;
+        this.scannedClassInternalName = Type.getInternalName(type);
+        this.guardedMethodsBySignature = guardedMethodsBySignature;
     }
 
     /**
@@ -52,21 +52,21 @@ final class SelfInvocationDetector extends ClassVisitor {
         if (found.isEmpty()) {
             return;
         }
-        Map<String, GuardedMethod> guardsBySignature = new HashMap<>();
+        Map<String, GuardedMethod> guardedMethodsBySignature = new HashMap<>();
         // Include bridge methods, because a generic base class calls the bridge instead of the guarded method.
         for (Method method : ReflectionUtils.getAllDeclaredMethods(bean)) {
             found.stream()
                     .filter(guardedMethod -> guardedMethod.method().getName().equals(method.getName())
                             && guardedMethod.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
                     .forEach(guardedMethod ->
-                            guardsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
+                            guardedMethodsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
         }
         for (Class<?> type :
                 typeHierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
                     new ClassReader(file)
-                            .accept(new SelfInvocationDetector(type, guardsBySignature), ClassReader.SKIP_DEBUG);
+                            .accept(new SelfInvocationDetector(type, guardedMethodsBySignature), ClassReader.SKIP_DEBUG);
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
@@ -96,27 +96,27 @@ final class SelfInvocationDetector extends ClassVisitor {
                 Stream.of(type.getInterfaces()).flatMap(SelfInvocationDetector::typeHierarchy));
     }
 
-    private List<GuardedMethod> guardsOf(String name, String descriptor) {
-        GuardedMethod guardedMethod = guardsBySignature.get(name + descriptor);
+    private List<GuardedMethod> guardedMethodsMatching(String name, String descriptor) {
+        GuardedMethod guardedMethod = guardedMethodsBySignature.get(name + descriptor);
         return guardedMethod == null ? List.of() : List.of(guardedMethod);
     }
 
     private final class CallerMethodVisitor extends MethodVisitor {
 
-        private final String name;
-        private final List<GuardedMethod> callerGuards;
-        private final List<GuardedMethod> calledGuards = new ArrayList<>();
-        private boolean usesOtherInstance;
+        private final String callerMethodName;
+        private final List<GuardedMethod> callerAsGuardedMethod;
+        private final List<GuardedMethod> calledGuardedMethods = new ArrayList<>();
+        private boolean usesOtherInstanceOfClass;
 
         CallerMethodVisitor(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
-            this.name = name;
-            this.callerGuards = guardsOf(name, descriptor);
+            this.callerMethodName = name;
+            this.callerAsGuardedMethod = guardedMethodsMatching(name, descriptor);
             checkForOtherInstance(descriptor);
         }
 
         private void checkForOtherInstance(String descriptor) {
-            usesOtherInstance |= descriptor.contains('L' + ownerInternalName + ';');
+            usesOtherInstanceOfClass |= descriptor.contains('L' + scannedClassInternalName + ';');
         }
 
         @Override
@@ -132,8 +132,8 @@ final class SelfInvocationDetector extends ClassVisitor {
         @Override
         public void visitMethodInsn(int opcode, String of, String method, String descriptor, boolean isInterface) {
             checkForOtherInstance(Type.getReturnType(descriptor).getDescriptor());
-            if (of.equals(ownerInternalName)) {
-                calledGuards.addAll(guardsOf(method, descriptor));
+            if (of.equals(scannedClassInternalName)) {
+                calledGuardedMethods.addAll(guardedMethodsMatching(method, descriptor));
             }
         }
 
@@ -144,23 +144,23 @@ final class SelfInvocationDetector extends ClassVisitor {
         public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {
             for (Object argument : arguments) {
                 if (argument instanceof Handle target
-                        && target.getOwner().equals(ownerInternalName)
+                        && target.getOwner().equals(scannedClassInternalName)
                         && Type.getArgumentTypes(descriptor).length == 1) {
-                    calledGuards.addAll(guardsOf(target.getName(), target.getDesc()));
+                    calledGuardedMethods.addAll(guardedMethodsMatching(target.getName(), target.getDesc()));
                 }
             }
         }
 
         @Override
         public void visitEnd() {
-            for (GuardedMethod guardedMethod : calledGuards) {
+            for (GuardedMethod guardedMethod : calledGuardedMethods) {
                 boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
-                        && callerGuards.stream()
+                        && callerAsGuardedMethod.stream()
                                 .anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
-                if (!usesOtherInstance && !leadsAlready) {
+                if (!usesOtherInstanceOfClass && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(
                             guardedMethod.method(),
-                            name + " calls it on this, which does not pass Spring's proxy; move it to another bean");
+                            callerMethodName + " calls it on this, which does not pass Spring's proxy; move it to another bean");
                 }
             }
         }

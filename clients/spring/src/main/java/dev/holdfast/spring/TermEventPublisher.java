@@ -47,8 +47,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     private final ApplicationEventPublisher publisher;
     private final ApplicationEvent grantedEvent;
     private final Supplier<ApplicationEvent> revokedEventFactory;
-    private final List<AsyncListenerCall> grantedListenerCalls = new CopyOnWriteArrayList<>();
-    private final List<AsyncListenerCall> revokedListenerCalls = new CopyOnWriteArrayList<>();
+    private final List<AsyncListenerCall> grantedEventListenerCalls = new CopyOnWriteArrayList<>();
+    private final List<AsyncListenerCall> revokedEventListenerCalls = new CopyOnWriteArrayList<>();
 
     TermEventPublisher(
             LeaderTerm term,
@@ -70,33 +70,33 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     /** Publishes the granted event. An exception from a synchronous listener propagates, and ends the term. */
     @Override
     public void onGranted() {
-        publish(publisher, grantedEvent, grantedListenerCalls, Runnable::run);
+        publish(publisher, grantedEvent, grantedEventListenerCalls, Runnable::run);
     }
 
     @Override
     public void onRevoked() {
         long deadlineNanos = System.nanoTime() + term.handOverTimeout().toNanos();
-        grantedListenerCalls.forEach(AsyncListenerCall::cancel);
-        boolean isGrantedListenerRunning = !grantedListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
+        grantedEventListenerCalls.forEach(AsyncListenerCall::cancel);
+        boolean isGrantedListenerRunning = !grantedEventListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
         publishRevokedAndWait(deadlineNanos);
         // A listener of OnGrantedEvent that is still running may start its work after OnRevokedEvent was handled. So
         // wait for that listener, and publish OnRevokedEvent again.
         if (isGrantedListenerRunning) {
-            grantedListenerCalls.forEach(call -> call.await(deadlineNanos));
+            grantedEventListenerCalls.forEach(call -> call.await(deadlineNanos));
             publishRevokedAndWait(deadlineNanos);
         }
     }
 
     private void publishRevokedAndWait(long deadlineNanos) {
-        publish(publisher, revokedEventFactory.get(), revokedListenerCalls, TermEventPublisher::runLoggingFailure);
-        for (int i = 0; i < revokedListenerCalls.size(); i++) { // Indexed, because a running call may append another.
-            AsyncListenerCall call = revokedListenerCalls.get(i);
-            runLoggingFailure(call::runUnlessStarted);
+        publish(publisher, revokedEventFactory.get(), revokedEventListenerCalls, TermEventPublisher::runAndLogFailure);
+        for (int i = 0; i < revokedEventListenerCalls.size(); i++) { // Indexed, because a running call may append another.
+            AsyncListenerCall call = revokedEventListenerCalls.get(i);
+            runAndLogFailure(call::runHereUnlessExecutorStartsIt);
             call.await(deadlineNanos);
         }
     }
 
-    private static void runLoggingFailure(Runnable listener) {
+    private static void runAndLogFailure(Runnable listener) {
         try {
             listener.run();
         } catch (RuntimeException | Error e) {
@@ -109,8 +109,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
 
     @Override
     public boolean isRunningOnCurrentThread() {
-        return grantedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread)
-                || revokedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread);
+        return grantedEventListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread)
+                || revokedEventListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread);
     }
 
     /**
@@ -140,7 +140,7 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
                 GET_LISTENERS_METHOD, multicaster, event, ResolvableType.forInstance(event));
         for (Object each : (Collection<?>) Objects.requireNonNull(found)) {
             ApplicationListener<?> listener = (ApplicationListener<?>) each;
-            Runnable call = () -> asyncTracker.track(pending, () -> invoker.invoke(listener, event));
+            Runnable call = () -> asyncTracker.invokeAndCollectAsyncCalls(pending, () -> invoker.invoke(listener, event));
             if (executor == null || !listener.supportsAsyncExecution()) {
                 caller.accept(call);
             } else {

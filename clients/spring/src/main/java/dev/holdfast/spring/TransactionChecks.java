@@ -42,7 +42,7 @@ final class TransactionChecks {
             return false;
         }
         String transaction = "the transaction " + TransactionSynchronizationManager.getCurrentTransactionName();
-        if (!isAfterCompletion()) {
+        if (!isAfterTransactionCompletion()) {
             throw GuardedMethod.cannotGuardError(
                     method,
                     transaction + " is already open; call this method outside it, or put @Locked on the method that"
@@ -60,7 +60,7 @@ final class TransactionChecks {
      * Whether the thread's transaction has completed but is still bound to the thread. That is the case while Spring
      * calls the listeners of a commit or a rollback.
      */
-    static boolean isAfterCompletion() {
+    static boolean isAfterTransactionCompletion() {
         return TransactionSynchronizationManager.isActualTransactionActive()
                 && !TransactionSynchronizationManager.isSynchronizationActive();
     }
