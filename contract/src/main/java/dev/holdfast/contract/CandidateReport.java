@@ -35,10 +35,10 @@ public record CandidateReport(Cause cause, String message) {
         /** Another pod still uses a different shard count. */
         OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count", "shards and this pod has");
 
-        private static final Pattern CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
+        private static final Pattern CAUSE_CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
-        private final String reason;
-        private final String code;
+        private final String conditionReason;
+        private final String messagePrefixCode;
         private final String legacyPhrase;
 
         /**
@@ -49,20 +49,20 @@ public record CandidateReport(Cause cause, String message) {
          *     those versions search for it, so messages must still contain it
          */
         Cause(String reason, String code, String legacyPhrase) {
-            this.reason = reason;
-            this.code = code;
+            this.conditionReason = reason;
+            this.messagePrefixCode = code;
             this.legacyPhrase = legacyPhrase;
         }
 
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
-            Matcher found = CODE_PATTERN.matcher(text);
+            Matcher found = CAUSE_CODE_PATTERN.matcher(text);
             // Prefer the cause in the message to the condition's reason, because the oldest sidecars (compatibility
             // format 0) write the reason NotHeld for every cause.
             Optional<Cause> byMessage = found.find()
-                    ? findFirst(cause -> cause.code.equals(found.group(1)))
+                    ? findFirst(cause -> cause.messagePrefixCode.equals(found.group(1)))
                     : findFirst(cause -> !cause.legacyPhrase.isEmpty() && text.contains(cause.legacyPhrase));
-            return byMessage.or(() -> findFirst(cause -> cause.code.isEmpty() && cause.reason.equals(reason)));
+            return byMessage.or(() -> findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
         }
 
         private static Optional<Cause> findFirst(Predicate<Cause> matches) {
@@ -72,7 +72,7 @@ public record CandidateReport(Cause cause, String message) {
 
     /** Returns the condition's reason, which is one of {@link ConditionReasons}. */
     public String reason() {
-        return cause.reason;
+        return cause.conditionReason;
     }
 
     /**
@@ -80,7 +80,7 @@ public record CandidateReport(Cause cause, String message) {
      * the message already begins with it, and some causes have no code.
      */
     public String conditionMessage() {
-        return message.startsWith(cause.code) ? message : cause.code + ": " + message;
+        return message.startsWith(cause.messagePrefixCode) ? message : cause.messagePrefixCode + ": " + message;
     }
 
     /** Creates the report of a standby that is waiting for the lock, naming the current holder if there is one. */

@@ -39,7 +39,7 @@ public final class DurationText {
     /** The Greek letter mu (U+03BC). Go writes microseconds with the micro sign (U+00B5), but parses both. */
     private static final String GREEK_MU = "\u03bc";
 
-    private static final Map<String, Duration> UNITS = Map.of(
+    private static final Map<String, Duration> DURATION_BY_UNIT_SUFFIX = Map.of(
             "h", Duration.ofHours(1),
             "m", Duration.ofMinutes(1),
             "s", Duration.ofSeconds(1),
@@ -109,7 +109,7 @@ public final class DurationText {
     }
 
     private static Duration parseUnit(String name, String text) {
-        Duration unit = UNITS.get(name);
+        Duration unit = DURATION_BY_UNIT_SUFFIX.get(name);
         if (unit == null) {
             throw invalidDuration(
                     text,
@@ -157,14 +157,14 @@ public final class DurationText {
             return "0s";
         }
         var text = new StringBuilder();
-        append(text, duration.toHours(), "h");
-        append(text, duration.toMinutesPart(), "m");
-        append(text, duration.toSecondsPart(), "s");
-        append(text, duration.toMillisPart(), "ms");
+        appendIfPositive(text, duration.toHours(), "h");
+        appendIfPositive(text, duration.toMinutesPart(), "m");
+        appendIfPositive(text, duration.toSecondsPart(), "s");
+        appendIfPositive(text, duration.toMillisPart(), "ms");
         return text.toString();
     }
 
-    private static void append(StringBuilder text, long amount, String unit) {
+    private static void appendIfPositive(StringBuilder text, long amount, String unit) {
         if (amount > 0) {
             text.append(amount).append(unit);
         }
