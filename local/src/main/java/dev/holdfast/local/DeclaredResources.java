@@ -113,7 +113,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
             var place = files.size() == 1 ? files.getFirst() + ": declares" : "the files given declare";
             throw new UsageException(place + " no DistributedLock; add one");
         }
-        addSubstituteNodeSets(documentsOfLocks.values(), nodeSets);
+        addMissingNodeSetsOfExportedLocks(documentsOfLocks.values(), nodeSets);
         var locks = new ArrayList<DeclaredLock>();
         for (var entry : documentsOfLocks.entrySet()) {
             var spec = parseLockSpec(entry.getValue());
@@ -175,7 +175,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * Adds each node set that is missing from the files but used by a lock that was exported from a cluster. The added
      * set's {@code maxLeaseDuration} covers the longest lease of those locks.
      */
-    private static void addSubstituteNodeSets(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
+    private static void addMissingNodeSetsOfExportedLocks(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
             throws UsageException {
         var maxLease = new LinkedHashMap<String, Duration>();
         for (var document : locks) {
@@ -240,8 +240,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "spec.appHealth.startupTimeout",
                     "is " + DurationText.format(startup) + "; write at least 1s, or leave it out for 1m");
         }
-        requireHandOverTimeout(document, "spec.handOverTimeout", spec.handOverTimeout());
-        requireHandOverTimeout(document, "spec.shardHandOverTimeout", spec.shardHandOverTimeout());
+        requireValidHandOverTimeout(document, "spec.handOverTimeout", spec.handOverTimeout());
+        requireValidHandOverTimeout(document, "spec.shardHandOverTimeout", spec.shardHandOverTimeout());
         ModeRules.validate(document, spec);
         var maxLease = spec.maxLeaseDuration();
         if (maxLease != null) {
@@ -250,7 +250,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
         return spec;
     }
 
-    private static void requireHandOverTimeout(YamlDocument document, String field, @Nullable Duration timeout)
+    private static void requireValidHandOverTimeout(YamlDocument document, String field, @Nullable Duration timeout)
             throws UsageException {
         if (timeout != null && (timeout.toSeconds() < 10 || timeout.compareTo(Duration.ofHours(24)) > 0)) {
             throw document.invalidFieldError(

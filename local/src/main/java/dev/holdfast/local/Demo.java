@@ -21,7 +21,7 @@ final class Demo {
     private static final Duration FAILOVER_TOLERANCE = Duration.ofMillis(500);
 
     private static final Duration MAX_HAND_OVER_TIME = Duration.ofMillis(500);
-    private static final int RESIGNATION_COUNT = 3;
+    private static final int MEASURED_HAND_OVER_COUNT = 3;
     /**
      * The pause after each resignation. A pod that has resigned does not compete for the lock for one second, and the
      * demo's next step needs all pods to compete.
@@ -62,9 +62,9 @@ final class Demo {
         try (monitor) {
             monitor.start(lock.name(), cluster.pods());
             var first = awaitFirstHolder();
-            var second = killHolder(first);
+            var second = killHolderAndAwaitFailover(first);
             var third = measureHandOver(second);
-            var fourth = freezeHolder(third);
+            var fourth = freezeHolderAndAwaitFailover(third);
             killAndRestartRedisNode(fourth);
         } catch (LauncherException e) {
             var broken = new ArrayList<>(List.of(String.valueOf(e.getMessage())));
@@ -85,15 +85,15 @@ final class Demo {
     private Sample awaitFirstHolder() throws LauncherException {
         consoleOutput.printStep("elect, leaseDuration " + DurationText.format(leaseDuration));
         var holder = monitor.awaitSample("a first holder", 0, Duration.ofSeconds(10), Sample::held);
-        requireAcceptedToken(holder);
+        requireFencedWriteSucceeds(holder);
         consoleOutput.printSuccess(holder.pod() + " holds, token " + holder.token());
         return holder;
     }
 
-    private Sample killHolder(Sample holder) throws LauncherException {
+    private Sample killHolderAndAwaitFailover(Sample holder) throws LauncherException {
         consoleOutput.printStep("kill -9 " + holder.pod());
         var pod = cluster.pod(holder.pod());
-        var next = injectFaultAndAwaitFailover(holder, pod.program()::kill);
+        var next = injectFaultAndAwaitFailover(holder, pod.process()::kill);
         pod.start();
         return next;
     }
@@ -103,12 +103,12 @@ final class Demo {
      * skewed, because the first hand-over in a new JVM also loads classes.
      */
     private Sample measureHandOver(Sample holder) throws LauncherException {
-        consoleOutput.printStep("resign, median of " + RESIGNATION_COUNT);
-        warmUp(holder);
+        consoleOutput.printStep("resign, median of " + MEASURED_HAND_OVER_COUNT);
+        warmUpFollowers(holder);
         monitor.setFastPolling(true);
         var times = new ArrayList<Duration>();
         var last = holder;
-        for (int i = 0; i < RESIGNATION_COUNT; i++) {
+        for (int i = 0; i < MEASURED_HAND_OVER_COUNT; i++) {
             int firstSampleIndex = monitor.sampleCount();
             var resignedAt = System.nanoTime();
             try {
@@ -116,23 +116,23 @@ final class Demo {
             } catch (IOException e) {
                 throw new LauncherException("resigning failed: " + e.getMessage());
             }
-            var next = monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, successorOf(last));
-            requireSuccessor(last, next);
+            var next = monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, isHeldByOtherPodThan(last));
+            requireHigherAcceptedToken(last, next);
             times.add(durationBetween(resignedAt, next.receivedAtNanos()));
             last = next;
             RestartableProcess.sleep(POST_RESIGN_DELAY);
         }
         monitor.setFastPolling(false);
         times.sort(null);
-        reportTakeoverWithinLimit(last, times.get(RESIGNATION_COUNT / 2), MAX_HAND_OVER_TIME);
+        checkAndPrintTakeoverTime(last, times.get(MEASURED_HAND_OVER_COUNT / 2), MAX_HAND_OVER_TIME);
         return last;
     }
 
-    private Sample freezeHolder(Sample holder) throws LauncherException {
+    private Sample freezeHolderAndAwaitFailover(Sample holder) throws LauncherException {
         consoleOutput.printStep("freeze " + holder.pod());
         var pod = cluster.pod(holder.pod());
         var frozenAt = System.nanoTime();
-        var next = injectFaultAndAwaitFailover(holder, pod.program()::freeze);
+        var next = injectFaultAndAwaitFailover(holder, pod.process()::freeze);
         thawAndVerifyNotHolding(pod, frozenAt);
         consoleOutput.printStep("write with old token");
         require(!fencedResource.tryWrite(holder.token()), "the resource accepted a stale write");
@@ -146,7 +146,7 @@ final class Demo {
         RestartableProcess.sleep(Duration.ofMillis(300));
         monitor.setFastPolling(true);
         int firstSampleIndex = monitor.sampleCount();
-        pod.program().thaw();
+        pod.process().thaw();
         // A request sent while the pod was frozen blocks, so its response is the first one after the thaw.
         Predicate<Sample> isAfterFreeze =
                 sample -> sample.pod().equals(pod.name()) && sample.sentAtNanos() - frozenAt > 0;
@@ -160,24 +160,24 @@ final class Demo {
 
     private void killAndRestartRedisNode(Sample holder) throws LauncherException {
         var node = cluster.redisNodes().getFirst();
-        consoleOutput.printStep("kill -9 " + node.program().name());
+        consoleOutput.printStep("kill -9 " + node.process().name());
         int firstSampleIndex = monitor.sampleCount();
-        node.program().kill();
+        node.process().kill();
         var observationTime = leaseDuration.plusSeconds(1);
         RestartableProcess.sleep(observationTime);
-        requireSameHolder(holder, firstSampleIndex);
+        requireHolderKeptLock(holder, firstSampleIndex);
         consoleOutput.printSuccess(holder.pod() + " still holds after " + ConsoleOutput.formatSeconds(observationTime)
                 + ", on the other Redis nodes");
         consoleOutput.printStep("start it again, empty");
         var startedAt = System.nanoTime();
         node.start();
-        awaitAllNodesVoting(holder);
-        requireSameHolder(holder, firstSampleIndex);
+        awaitAllRedisNodesAvailable(holder);
+        requireHolderKeptLock(holder, firstSampleIndex);
         consoleOutput.printSuccess("it votes again after "
                 + ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime())) + " of quarantine");
     }
 
-    private void requireSameHolder(Sample holder, int firstSampleIndex) throws LauncherException {
+    private void requireHolderKeptLock(Sample holder, int firstSampleIndex) throws LauncherException {
         var samples =
                 monitor.samplesFrom(firstSampleIndex, sample -> sample.pod().equals(holder.pod()));
         require(
@@ -185,7 +185,7 @@ final class Demo {
                 holder.pod() + " lost the lock with one Redis node");
     }
 
-    private void awaitAllNodesVoting(Sample holder) throws LauncherException {
+    private void awaitAllRedisNodesAvailable(Sample holder) throws LauncherException {
         var api = cluster.pod(holder.pod()).api();
         var quarantine = lock.nodeSet().spec().maxLeaseDuration();
         var timeout = quarantine.multipliedBy(2).plusSeconds(5);
@@ -207,7 +207,7 @@ final class Demo {
      * Warms up each follower with a resign request, which it rejects. The first POST in a JVM loads classes, and that
      * must not be part of the measured hand-over time.
      */
-    private void warmUp(Sample holder) {
+    private void warmUpFollowers(Sample holder) {
         for (var pod : cluster.pods()) {
             if (!pod.name().equals(holder.pod())) {
                 try {
@@ -232,17 +232,17 @@ final class Demo {
         monitor.setFastPolling(true);
         int firstSampleIndex = monitor.sampleCount();
         var faultAtNanos = System.nanoTime();
-        monitor.recordFault(holder.pod(), faultAtNanos);
+        monitor.recordKillOrFreeze(holder.pod(), faultAtNanos);
         fault.inject();
         var limit = leaseDuration.plus(FAILOVER_TOLERANCE);
-        var next = monitor.awaitSample("a take-over", firstSampleIndex, limit, successorOf(holder));
+        var next = monitor.awaitSample("a take-over", firstSampleIndex, limit, isHeldByOtherPodThan(holder));
         monitor.setFastPolling(false);
-        requireSuccessor(holder, next);
-        reportTakeoverWithinLimit(next, durationBetween(faultAtNanos, next.receivedAtNanos()), limit);
+        requireHigherAcceptedToken(holder, next);
+        checkAndPrintTakeoverTime(next, durationBetween(faultAtNanos, next.receivedAtNanos()), limit);
         return next;
     }
 
-    private void reportTakeoverWithinLimit(Sample holder, Duration after, Duration limit) throws LauncherException {
+    private void checkAndPrintTakeoverTime(Sample holder, Duration after, Duration limit) throws LauncherException {
         var took = ConsoleOutput.formatMillis(after);
         require(
                 after.compareTo(limit) <= 0,
@@ -250,16 +250,16 @@ final class Demo {
         consoleOutput.printSuccess(holder.pod() + " holds after " + took + ", token " + holder.token());
     }
 
-    private static Predicate<Sample> successorOf(Sample holder) {
+    private static Predicate<Sample> isHeldByOtherPodThan(Sample holder) {
         return sample -> sample.held() && !sample.pod().equals(holder.pod());
     }
 
-    private void requireSuccessor(Sample before, Sample next) throws LauncherException {
-        requireAcceptedToken(next);
+    private void requireHigherAcceptedToken(Sample before, Sample next) throws LauncherException {
+        requireFencedWriteSucceeds(next);
         require(next.token() > before.token(), "token " + next.token() + " is not above " + before.token());
     }
 
-    private void requireAcceptedToken(Sample holder) throws LauncherException {
+    private void requireFencedWriteSucceeds(Sample holder) throws LauncherException {
         require(holder.token() > 0, holder.pod() + " holds without a token");
         require(fencedResource.tryWrite(holder.token()), "the holder's own write was refused");
     }

@@ -19,7 +19,7 @@ final class LiveTable {
     private static final List<String> HEADER = List.of("pod", "lock", "state", "holder", "fencing token");
 
     private final ConsoleOutput consoleOutput;
-    private final Map<String, String> lastLineByPodAndLock = new HashMap<>();
+    private final Map<String, String> lastPrintedLineByPodAndLock = new HashMap<>();
     private List<String> drawnLines = List.of();
 
     LiveTable(ConsoleOutput consoleOutput) {
@@ -82,7 +82,7 @@ final class LiveTable {
         }
         for (var row : rows) {
             var line = row.toLogLine();
-            if (!line.equals(lastLineByPodAndLock.put(row.pod() + " " + row.lock(), line))) {
+            if (!line.equals(lastPrintedLineByPodAndLock.put(row.pod() + " " + row.lock(), line))) {
                 printEvent(line);
             }
         }
@@ -122,12 +122,12 @@ final class LiveTable {
         return lines;
     }
 
-    private void redraw(String above, List<String> lines) {
+    private void redraw(String textAboveTable, List<String> lines) {
         var text = new StringBuilder();
         if (!drawnLines.isEmpty()) {
             text.append("\u001b[").append(drawnLines.size()).append("A");
         }
-        text.append("\r\u001b[J").append(above);
+        text.append("\r\u001b[J").append(textAboveTable);
         lines.forEach(line -> text.append(line).append('\n'));
         consoleOutput.print(text.toString());
         drawnLines = List.copyOf(lines);

@@ -40,23 +40,23 @@ final class LocalCluster implements AutoCloseable {
     private final RedisServer.RedisBinary redisBinary;
     private final DeclaredResources resources;
     private final Options options;
-    private final Ports ports = new Ports();
+    private final Ports portAllocator = new Ports();
     private final List<RedisServer> redisNodes = new CopyOnWriteArrayList<>();
     private final List<Pod> pods = new CopyOnWriteArrayList<>();
-    private final Map<DeclaredNodeSet, LockFile.Nodes> lockFileNodesBySet = new HashMap<>();
-    private final Map<DeclaredNodeSet, NodeSet> initializedNodeSets = new HashMap<>();
+    private final Map<DeclaredNodeSet, LockFile.Nodes> nodeConnectionConfigBySet = new HashMap<>();
+    private final Map<DeclaredNodeSet, NodeSet> engineNodeSetByDeclaredSet = new HashMap<>();
     private volatile boolean closed;
 
     /** A simulated pod: one sidecar process, with its API client and its separate port for probes and metrics. */
-    record Pod(String name, int healthPort, RestartableProcess program, SidecarApiClient api) {
+    record Pod(String name, int healthPort, RestartableProcess process, SidecarApiClient api) {
         /** Starts the sidecar, and waits until its API responds. */
         void start() throws LauncherException {
-            program.start();
+            process.start();
             awaitResponsive();
         }
 
         private void awaitResponsive() throws LauncherException {
-            program.awaitResponsive(api.port(), this::isResponsive, SIDECAR_START_TIMEOUT);
+            process.awaitResponsive(api.port(), this::isResponsive, SIDECAR_START_TIMEOUT);
         }
 
         private boolean isResponsive() {
@@ -100,18 +100,18 @@ final class LocalCluster implements AutoCloseable {
         return options.listenAddress();
     }
 
-    int nodeCountOf(DeclaredNodeSet set) {
-        return options.nodeCount().orElse(set.spec().nodes());
+    int redisNodeCountOf(DeclaredNodeSet set) {
+        return options.redisNodeCount().orElse(set.spec().nodes());
     }
 
     /** Queries whether each Redis node of a set is available, unreachable, or quarantined after a restart. */
     List<NodeStatus> inspectNodes(DeclaredNodeSet set) {
-        return NodeSetAdmin.inspect(requireNonNull(initializedNodeSets.get(set)));
+        return NodeSetAdmin.inspect(requireNonNull(engineNodeSetByDeclaredSet.get(set)));
     }
 
-    Stream<RestartableProcess> programs() {
+    Stream<RestartableProcess> processes() {
         return Stream.concat(
-                redisNodes.stream().map(RedisServer::program), pods.stream().map(Pod::program));
+                redisNodes.stream().map(RedisServer::process), pods.stream().map(Pod::process));
     }
 
     Path logDirectory() {
@@ -126,16 +126,16 @@ final class LocalCluster implements AutoCloseable {
         for (var set : resources.nodeSets()) {
             var prefix = resources.nodeSets().size() == 1 ? "redis-" : "redis-" + set.name() + "-";
             var servers = new ArrayList<RedisServer>();
-            for (int nodeIndex = 0; nodeIndex < nodeCountOf(set); nodeIndex++) {
-                var server = RedisServer.of(processSupervisor, redisBinary, prefix + nodeIndex, ports.allocate());
-                server.program().start();
+            for (int nodeIndex = 0; nodeIndex < redisNodeCountOf(set); nodeIndex++) {
+                var server = RedisServer.of(processSupervisor, redisBinary, prefix + nodeIndex, portAllocator.allocate());
+                server.process().start();
                 servers.add(server);
             }
             redisNodes.addAll(servers);
             for (var server : servers) {
                 server.awaitResponsive();
             }
-            lockFileNodesBySet.put(set, initializeNodeSet(set, servers));
+            nodeConnectionConfigBySet.put(set, initializeNodeSet(set, servers));
         }
     }
 
@@ -153,7 +153,7 @@ final class LocalCluster implements AutoCloseable {
         var nodeSet = NodeSet.managed(set.name(), uid, endpoints, maxLeaseDuration, false, Security.none());
         try {
             NodeSetAdmin.create(nodeSet);
-            initializedNodeSets.put(set, nodeSet);
+            engineNodeSetByDeclaredSet.put(set, nodeSet);
         } catch (UnusableNodeException e) {
             throw new LauncherException("the Redis nodes cannot form a set: " + e.getMessage());
         }
@@ -172,7 +172,7 @@ final class LocalCluster implements AutoCloseable {
                 pods.get(i - maxConcurrentStarts).awaitResponsive();
             }
             var pod = pod(i, config);
-            pod.program().start();
+            pod.process().start();
             pods.add(pod);
         }
         for (var pod : pods) {
@@ -192,7 +192,7 @@ final class LocalCluster implements AutoCloseable {
                                 .file(
                                         lock.name(),
                                         lock.namespace(),
-                                        requireNonNull(lockFileNodesBySet.get(lock.nodeSet())))
+                                        requireNonNull(nodeConnectionConfigBySet.get(lock.nodeSet())))
                                 // These pods have no Service or readiness gate. So a pod counts as idle until its
                                 // application requests the lock, even if the lock is configured to wait for readiness
                                 // instead.
@@ -206,8 +206,8 @@ final class LocalCluster implements AutoCloseable {
 
     private Pod pod(int i, Path config) throws LauncherException {
         var name = "pod-" + i;
-        int port = options.basePort().isPresent() ? options.apiPortOf(i) : ports.allocate();
-        int healthPort = options.basePort().isPresent() ? port + 1 : ports.allocate();
+        int port = options.basePort().isPresent() ? options.apiPortOf(i) : portAllocator.allocate();
+        int healthPort = options.basePort().isPresent() ? port + 1 : portAllocator.allocate();
         var environment = Map.of(
                 SidecarVariables.CONFIG,
                 config.toString(),
@@ -264,8 +264,8 @@ final class LocalCluster implements AutoCloseable {
         }
         closed = true;
         // Stops the sidecars first, so that they can release their locks. A frozen sidecar cannot, and is killed.
-        RestartableProcess.stopAll(pods.stream().map(Pod::program).toList(), STOP_TIMEOUT);
-        RestartableProcess.stopAll(redisNodes.stream().map(RedisServer::program).toList(), STOP_TIMEOUT);
+        RestartableProcess.stopAll(pods.stream().map(Pod::process).toList(), STOP_TIMEOUT);
+        RestartableProcess.stopAll(redisNodes.stream().map(RedisServer::process).toList(), STOP_TIMEOUT);
         processSupervisor.close();
     }
 }

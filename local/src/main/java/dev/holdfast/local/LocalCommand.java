@@ -53,7 +53,7 @@ final class LocalCommand {
         var locks = new LockSnapshotStore(cluster, Instant.now());
         try (var page = new WebUiServer(webUiPort, locks::latestSnapshots)) {
             printClusterSummary(page.url());
-            cluster.programs().forEach(this::restartOnExit);
+            cluster.processes().forEach(this::restartOnExit);
             while (!cluster.isClosed()) {
                 var rows = pollLockStates(cluster, POLL_TIMEOUT);
                 locks.updateFromPoll(rows, Instant.now());
@@ -86,7 +86,7 @@ final class LocalCommand {
                     "  the same ports are open on " + cluster.listenAddress().getHostAddress() + ", without a login");
         }
         for (var node : cluster.redisNodes()) {
-            consoleOutput.printLine("  " + node.program().name() + "  " + node.address());
+            consoleOutput.printLine("  " + node.process().name() + "  " + node.address());
         }
         consoleOutput.printLine("  see the locks at " + webUiUrl);
         consoleOutput.printLine("  logs in " + cluster.logDirectory() + "; Ctrl-C stops everything");

@@ -47,10 +47,10 @@ final class LockDiagnosis {
     private final DeclaredLock lock;
     private final DistributedLockSpec spec;
     private final LockTermHistory termHistory;
-    private final List<LockStateResponse> responses;
+    private final List<LockStateResponse> sidecarResponses;
     private final Instant clusterStartedAt;
     private final Instant now;
-    private final Instant freeSince;
+    private final Instant lastTermEndOrClusterStart;
     private final int redisNodeCount;
     private final ShardOwners shardOwners;
     private final List<PodVerdict> podVerdicts;
@@ -77,7 +77,7 @@ final class LockDiagnosis {
             DeclaredLock lock,
             int redisNodeCount,
             LockTermHistory termHistory,
-            List<ObservedPod> seen,
+            List<ObservedPod> observedPods,
             Instant clusterStartedAt,
             Instant now) {
         this.lock = lock;
@@ -86,19 +86,19 @@ final class LockDiagnosis {
         this.clusterStartedAt = clusterStartedAt;
         this.now = now;
         spec = lock.spec();
-        responses = seen.stream()
+        sidecarResponses = observedPods.stream()
                 .map(ObservedPod::response)
                 .filter(Objects::nonNull)
                 .toList();
-        freeSince = termHistory.lastTermEnd().orElse(clusterStartedAt);
+        lastTermEndOrClusterStart = termHistory.lastTermEnd().orElse(clusterStartedAt);
         shardOwners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), termHistory.currentTerms());
-        podVerdicts = seen.stream()
+        podVerdicts = observedPods.stream()
                 .map(this::diagnosePod)
                 .sorted(Comparator.comparing(PodVerdict::state).thenComparing(PodVerdict::pod))
                 .toList();
     }
 
-    WebUiLock toSnapshot(List<WebUiRedisNode> inspected) {
+    WebUiLock toWebUiLock(List<WebUiRedisNode> redisNodeStatuses) {
         var set = lock.nodeSet().name();
         var flapping = shardOwners.findFlappingShards(termHistory.terms(), now);
         return new WebUiLock(
@@ -115,18 +115,18 @@ final class LockDiagnosis {
                 podVerdicts,
                 spec.preferred().isEmpty() ? null : "the operator has not said whether the best pod holds it",
                 termHistory.currentTerms(),
-                freeSince,
+                lastTermEndOrClusterStart,
                 spec.suspends() ? clusterStartedAt : null,
-                termHistory.termsWithGaps(),
-                termHistory.termCount(),
+                termHistory.termsWithPrecedingGaps(),
+                termHistory.totalTermCount(),
                 isShardsMode()
                         ? new WebUiShards(shardOwners.shardCount(), shardOwners.unownedShards(), flapping.shards())
                         : null,
                 new WebUiNodeSet(
                         set.equals(PodContract.CLUSTER_NODE_SET) ? null : set,
-                        describeVotingNodes(),
+                        describeRedisQuorum(),
                         redisNodeCount / 2 + 1,
-                        inspected));
+                        redisNodeStatuses));
     }
 
     private PodVerdict diagnosePod(ObservedPod pod) {
@@ -178,7 +178,7 @@ final class LockDiagnosis {
         // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
         // application, so if a lock with a quorum stays free, that check must be failing.
         var health = spec.appHealth();
-        if (health != null && termHistory.currentTerms().isEmpty() && hasBeenAvailableFor(Duration.ZERO)) {
+        if (health != null && termHistory.currentTerms().isEmpty() && hasBeenAcquirableFor(Duration.ZERO)) {
             var check = health.httpGet();
             return podVerdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
         }
@@ -204,11 +204,11 @@ final class LockDiagnosis {
         if (spec.suspends()) {
             return idleVerdict("paused for " + formatTimeSpan(clusterStartedAt));
         }
-        if (votingNodeCount() <= redisNodeCount / 2) {
-            return needsAttentionVerdict(describeVotingNodes());
+        if (availableRedisNodeCount() <= redisNodeCount / 2) {
+            return needsAttentionVerdict(describeRedisQuorum());
         }
         if (!flapping.shards().isEmpty()) {
-            return needsAttentionVerdict(describeShardsWithVerb(flapping.shards()) + " lost an owner "
+            return needsAttentionVerdict(describeShardsWithHasOrHave(flapping.shards()) + " lost an owner "
                     + flapping.ownerLossCount() + " times in 10 min, which points to a poison message");
         }
         if (isShardsMode()) {
@@ -220,12 +220,12 @@ final class LockDiagnosis {
             return diagnoseHeldLock();
         }
         if (podsInState(READY).isEmpty()) {
-            return diagnoseWithoutCandidates("");
+            return diagnoseLockWithNoEligiblePod("");
         }
         if (spec.mode() == Mode.Mutex) {
             return healthyVerdict(null);
         }
-        if (hasBeenAvailableFor(FAILOVER_GRACE_PERIOD)) {
+        if (hasBeenAcquirableFor(FAILOVER_GRACE_PERIOD)) {
             return needsAttentionVerdict("pods campaign, but none acquires it");
         }
         return spec.lockDelay().isZero() || termHistory.terms().isEmpty()
@@ -260,11 +260,11 @@ final class LockDiagnosis {
     private LockVerdict diagnoseUnownedShards(List<Integer> vacant) {
         var messagePrefix = vacant.size() == shardOwners.shardCount()
                 ? "no shard has an owner; "
-                : describeShardsWithVerb(vacant) + " no owner; ";
+                : describeShardsWithHasOrHave(vacant) + " no owner; ";
         if (podsInState(HOLDS).isEmpty()) {
-            return diagnoseWithoutCandidates(messagePrefix);
+            return diagnoseLockWithNoEligiblePod(messagePrefix);
         }
-        if (!hasBeenAvailableFor(FAILOVER_GRACE_PERIOD)) {
+        if (!hasBeenAcquirableFor(FAILOVER_GRACE_PERIOD)) {
             return healthyVerdict("pods are about to acquire " + ShardOwners.describeShards(vacant));
         }
         return needsAttentionVerdict(messagePrefix
@@ -273,7 +273,7 @@ final class LockDiagnosis {
                         : describeMostCommonProblem() + "; the others send more=false, or their sidecars lack CPU"));
     }
 
-    private LockVerdict diagnoseWithoutCandidates(String messagePrefix) {
+    private LockVerdict diagnoseLockWithNoEligiblePod(String messagePrefix) {
         return podsInState(CANNOT).isEmpty()
                 ? idleVerdict("no pod uses it now")
                 : needsAttentionVerdict(messagePrefix + describeMostCommonProblem());
@@ -302,22 +302,22 @@ final class LockDiagnosis {
      * plus {@code lockDelay} after the last term ended or the cluster started, because the lease of a crashed holder
      * must expire first.
      */
-    private boolean hasBeenAvailableFor(Duration time) {
+    private boolean hasBeenAcquirableFor(Duration time) {
         return !now.isBefore(
-                freeSince.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
+                lastTermEndOrClusterStart.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
     }
 
-    private int votingNodeCount() {
-        return responses.stream()
+    private int availableRedisNodeCount() {
+        return sidecarResponses.stream()
                 .mapToInt(LockStateResponse::nodesReachable)
                 .max()
                 .orElse(0);
     }
 
-    private String describeVotingNodes() {
-        return responses.isEmpty()
+    private String describeRedisQuorum() {
+        return sidecarResponses.isEmpty()
                 ? "no sidecar answers"
-                : votingNodeCount() + " of " + redisNodeCount + " Redis nodes vote";
+                : availableRedisNodeCount() + " of " + redisNodeCount + " Redis nodes vote";
     }
 
     private String formatTimeSpan(Instant since) {
@@ -335,7 +335,7 @@ final class LockDiagnosis {
         return span.toHours() < 48 ? span.toHours() + " h" : span.toDays() + " days";
     }
 
-    private static String describeShardsWithVerb(List<Integer> shards) {
+    private static String describeShardsWithHasOrHave(List<Integer> shards) {
         return ShardOwners.describeShards(shards) + (shards.size() == 1 ? " has" : " have");
     }
 

@@ -19,15 +19,15 @@ final class LockSnapshotStore {
      * The minimum time between two queries of the Redis nodes' status. The next query is due at once if the sidecars
      * report a different number of available Redis nodes.
      */
-    private static final Duration NODE_INSPECTION_INTERVAL = Duration.ofSeconds(15);
+    private static final Duration REDIS_STATUS_REFRESH_INTERVAL = Duration.ofSeconds(15);
 
     private final Map<String, LockTermHistory> termHistoryByLock = new HashMap<>();
-    private final Map<DeclaredNodeSet, List<WebUiRedisNode>> inspectedNodesBySet = new ConcurrentHashMap<>();
-    private final Semaphore inspectionPermit = new Semaphore(1);
+    private final Map<DeclaredNodeSet, List<WebUiRedisNode>> redisNodeStatusesBySet = new ConcurrentHashMap<>();
+    private final Semaphore redisStatusRefreshPermit = new Semaphore(1);
     private final LocalCluster cluster;
     private final Instant clusterStartedAt;
     private volatile List<WebUiLock> snapshots = List.of();
-    private volatile Instant nextInspectionAt = Instant.EPOCH;
+    private volatile Instant nextRedisStatusRefreshAt = Instant.EPOCH;
 
     LockSnapshotStore(LocalCluster cluster, Instant clusterStartedAt) {
         this.cluster = cluster;
@@ -43,21 +43,21 @@ final class LockSnapshotStore {
             var log = termHistoryByLock.computeIfAbsent(lock.name(), _ -> new LockTermHistory(lock.spec()));
             log.updateFromPoll(lockRows, now);
             var seen = lockRows.stream().map(this::toObservedPod).toList();
-            next.add(new LockDiagnosis(lock, cluster.nodeCountOf(lock.nodeSet()), log, seen, clusterStartedAt, now)
-                    .toSnapshot(inspectedNodesBySet.getOrDefault(lock.nodeSet(), List.of())));
+            next.add(new LockDiagnosis(lock, cluster.redisNodeCountOf(lock.nodeSet()), log, seen, clusterStartedAt, now)
+                    .toWebUiLock(redisNodeStatusesBySet.getOrDefault(lock.nodeSet(), List.of())));
         }
-        if (!votingSummaries(next).equals(votingSummaries(snapshots))) {
-            nextInspectionAt = now;
+        if (!redisQuorumSummaries(next).equals(redisQuorumSummaries(snapshots))) {
+            nextRedisStatusRefreshAt = now;
         }
         snapshots = List.copyOf(next);
     }
 
     private ObservedPod toObservedPod(PodLockState row) {
         var pod = cluster.pod(row.pod());
-        return new ObservedPod(pod.name(), pod.api(), pod.program().isAlive(), row.response());
+        return new ObservedPod(pod.name(), pod.api(), pod.process().isAlive(), row.response());
     }
 
-    private static List<String> votingSummaries(List<WebUiLock> locks) {
+    private static List<String> redisQuorumSummaries(List<WebUiLock> locks) {
         return locks.stream().map(lock -> lock.redis().votes()).toList();
     }
 
@@ -67,8 +67,8 @@ final class LockSnapshotStore {
      * is frozen. Thread-safe.
      */
     List<WebUiLock> latestSnapshots() {
-        if (Instant.now().isAfter(nextInspectionAt) && inspectionPermit.tryAcquire()) {
-            nextInspectionAt = Instant.now().plus(NODE_INSPECTION_INTERVAL);
+        if (Instant.now().isAfter(nextRedisStatusRefreshAt) && redisStatusRefreshPermit.tryAcquire()) {
+            nextRedisStatusRefreshAt = Instant.now().plus(REDIS_STATUS_REFRESH_INTERVAL);
             Thread.ofVirtual().name("page-nodes").start(this::inspectRedisNodes);
         }
         return snapshots;
@@ -76,9 +76,9 @@ final class LockSnapshotStore {
 
     private void inspectRedisNodes() {
         try {
-            cluster.resources().nodeSets().forEach(set -> inspectedNodesBySet.put(set, inspectRedisNodes(set)));
+            cluster.resources().nodeSets().forEach(set -> redisNodeStatusesBySet.put(set, inspectRedisNodes(set)));
         } finally {
-            inspectionPermit.release();
+            redisStatusRefreshPermit.release();
         }
     }
 

@@ -18,11 +18,11 @@ import java.util.stream.Stream;
 /** The term history of a lock of any mode. Each shard is a separate lock, so it has its own {@link TermLog}. */
 final class LockTermHistory {
     private final DistributedLockSpec spec;
-    private final List<TermLog> logsByShard;
+    private final List<TermLog> termLogsByShard;
 
     LockTermHistory(DistributedLockSpec spec) {
         this.spec = spec;
-        this.logsByShard = Stream.generate(() -> new TermLog(spec.leaseDuration()))
+        this.termLogsByShard = Stream.generate(() -> new TermLog(spec.leaseDuration()))
                 .limit(Objects.requireNonNullElse(spec.shards(), 1))
                 .toList();
     }
@@ -34,12 +34,12 @@ final class LockTermHistory {
      */
     void updateFromPoll(List<PodLockState> rows, Instant now) {
         if (spec.shards() == null) {
-            logsByShard.getFirst().updateFromPoll(rows, now);
+            termLogsByShard.getFirst().updateFromPoll(rows, now);
             return;
         }
-        for (int i = 0; i < logsByShard.size(); i++) {
+        for (int i = 0; i < termLogsByShard.size(); i++) {
             int shard = i;
-            logsByShard
+            termLogsByShard
                     .get(shard)
                     .updateFromPoll(
                             rows.stream().map(row -> stateOfShard(shard, row)).toList(), now);
@@ -65,19 +65,19 @@ final class LockTermHistory {
                         null,
                         response.nodesReachable(),
                         shard,
-                        own.filter(SidecarApiClient.OwnedShard::leaving).isPresent()));
+                        own.filter(SidecarApiClient.OwnedShard::isHandingOver).isPresent()));
     }
 
     /** Returns the most recent terms of all shards, newest last. */
     List<ObservedTerm> terms() {
-        return logsByShard.stream()
+        return termLogsByShard.stream()
                 .flatMap(log -> log.terms().stream())
                 .sorted(Comparator.comparing(ObservedTerm::since))
                 .toList();
     }
 
     /** Returns the terms, each with the gap since the end of the previous term of the same slot or shard. */
-    List<WebUiTerm> termsWithGaps() {
+    List<WebUiTerm> termsWithPrecedingGaps() {
         var ends = new HashMap<Integer, Instant>();
         var shown = new ArrayList<WebUiTerm>();
         for (var term : terms()) {
@@ -105,10 +105,10 @@ final class LockTermHistory {
 
     /** Returns the current terms. For a sharded lock, they are sorted by shard number. */
     List<ObservedTerm> currentTerms() {
-        return logsByShard.stream().flatMap(log -> log.currentTerms().stream()).toList();
+        return termLogsByShard.stream().flatMap(log -> log.currentTerms().stream()).toList();
     }
 
-    long termCount() {
-        return logsByShard.stream().mapToLong(TermLog::termCount).sum();
+    long totalTermCount() {
+        return termLogsByShard.stream().mapToLong(TermLog::totalTermCount).sum();
     }
 }

@@ -37,7 +37,7 @@ final class MutualExclusionMonitor implements AutoCloseable {
 
     private final List<Sample> samples = new ArrayList<>();
     /** The {@link System#nanoTime} values at which each pod was killed or frozen, by pod name. */
-    private final Map<String, List<Long>> faultNanosByPod = new HashMap<>();
+    private final Map<String, List<Long>> killOrFreezeNanosByPod = new HashMap<>();
 
     private volatile Duration pollInterval = NORMAL_POLL_INTERVAL;
     private volatile boolean closed;
@@ -119,8 +119,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
     }
 
     /** Records that a pod is about to be killed or frozen, so that it cannot release the lock. */
-    synchronized void recordFault(String pod, long faultNanos) {
-        faultNanosByPod.computeIfAbsent(pod, _ -> new ArrayList<>()).add(faultNanos);
+    synchronized void recordKillOrFreeze(String pod, long faultNanos) {
+        killOrFreezeNanosByPod.computeIfAbsent(pod, _ -> new ArrayList<>()).add(faultNanos);
     }
 
     synchronized int sampleCount() {
@@ -165,7 +165,7 @@ final class MutualExclusionMonitor implements AutoCloseable {
         var first = seen.getFirst();
         var last = seen.getLast();
         var validUntilNanos = last.sentAtNanos() + last.validFor().toNanos();
-        var until = hadFaultWhileValid(last, validUntilNanos) ? validUntilNanos : last.sentAtNanos();
+        var until = wasKilledOrFrozenWhileValid(last, validUntilNanos) ? validUntilNanos : last.sentAtNanos();
         return new ProvenTerm(first.pod(), first.token(), first.sentAtNanos(), first.receivedAtNanos(), until);
     }
 
@@ -173,8 +173,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
      * Whether the pod was killed or frozen before the validity in the given response ran out, and did not respond to
      * any later request before that.
      */
-    private boolean hadFaultWhileValid(Sample last, long validUntilNanos) {
-        return faultNanosByPod.getOrDefault(last.pod(), List.of()).stream()
+    private boolean wasKilledOrFrozenWhileValid(Sample last, long validUntilNanos) {
+        return killOrFreezeNanosByPod.getOrDefault(last.pod(), List.of()).stream()
                 .filter(faultNanos -> faultNanos - last.sentAtNanos() > 0 && faultNanos - validUntilNanos < 0)
                 .anyMatch(faultNanos -> samples.stream()
                         .filter(sample -> sample.pod().equals(last.pod()))
@@ -188,13 +188,13 @@ final class MutualExclusionMonitor implements AutoCloseable {
         var violations = new ArrayList<String>();
         for (int i = 0; i < provenTerms.size(); i++) {
             for (int j = i + 1; j < provenTerms.size(); j++) {
-                violation(provenTerms.get(i), provenTerms.get(j)).ifPresent(violations::add);
+                findViolationBetween(provenTerms.get(i), provenTerms.get(j)).ifPresent(violations::add);
             }
         }
         return violations;
     }
 
-    private static Optional<String> violation(ProvenTerm one, ProvenTerm other) {
+    private static Optional<String> findViolationBetween(ProvenTerm one, ProvenTerm other) {
         if (one.token() == other.token()) {
             return Optional.of(one.pod() + " and " + other.pod() + " both had token " + one.token());
         }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param files the resource files to read; if empty, the example lock is used
  * @param podCount the number of pods to simulate
- * @param nodeCount the number of Redis nodes in each set; if empty, the number that the files declare
+ * @param redisNodeCount the number of Redis nodes in each set; if empty, the number that the files declare
  * @param basePort the API port of pod 0; if empty, all pods use arbitrary free ports
  * @param listenAddress the address at which containers can reach the sidecars, which always listen on 127.0.0.1 too
  * @param redisServerPath the Redis executable that the user chose, or null to search for one
@@ -24,7 +24,7 @@ record Options(
         Command command,
         List<Path> files,
         int podCount,
-        OptionalInt nodeCount,
+        OptionalInt redisNodeCount,
         OptionalInt basePort,
         InetAddress listenAddress,
         @Nullable String redisServerPath) {
@@ -71,7 +71,7 @@ record Options(
         var listenAddress = Ports.LOOPBACK;
         var files = new ArrayList<Path>();
         var podCount = 3;
-        var nodeCount = OptionalInt.empty();
+        var redisNodeCount = OptionalInt.empty();
         var basePort = command == Command.LOCAL ? OptionalInt.of(4040) : OptionalInt.empty();
         var rest = new ArrayDeque<>(arguments.subList(1, arguments.size()));
         while (!rest.isEmpty()) {
@@ -94,13 +94,13 @@ record Options(
             switch (option) {
                 case "-f" -> files.add(Path.of(value));
                 case "--pods" -> podCount = parseIntInRange(option, value, 1, 20);
-                case "--nodes" -> nodeCount = OptionalInt.of(parseNodeCount(value));
+                case "--nodes" -> redisNodeCount = OptionalInt.of(parseNodeCount(value));
                 case "--port" -> basePort = OptionalInt.of(parseIntInRange(option, value, 1024, 65_000));
                 case "--listen" -> listenAddress = parseListenAddress(value);
                 default -> server = value;
             }
         }
-        return new Options(command, files, podCount, nodeCount, basePort, listenAddress, server);
+        return new Options(command, files, podCount, redisNodeCount, basePort, listenAddress, server);
     }
 
     private static InetAddress parseListenAddress(String value) throws UsageException {

@@ -40,7 +40,7 @@ final class ProcessSupervisor implements AutoCloseable {
 
     private final Path directory;
     private final Path pidDirectory;
-    private final List<String> newSessionPrefix = findNewSessionPrefix();
+    private final List<String> setsidCommandPrefix = findSetsidCommandPrefix();
     private final Process watchdog;
     private volatile boolean closed;
 
@@ -49,7 +49,7 @@ final class ProcessSupervisor implements AutoCloseable {
             var ownerOnly = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
             directory = Files.createTempDirectory("holdfast-", ownerOnly);
             pidDirectory = Files.createDirectory(directory.resolve("processes"));
-            var command = new ArrayList<>(newSessionPrefix);
+            var command = new ArrayList<>(setsidCommandPrefix);
             command.addAll(List.of("bash", "-c", WATCHDOG_SCRIPT, "holdfast-watchdog", directory.toString()));
             watchdog = new ProcessBuilder(command)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -72,7 +72,7 @@ final class ProcessSupervisor implements AutoCloseable {
         }
         var command = new ArrayList<>(
                 List.of("bash", "-c", REGISTER_AND_EXEC_SCRIPT, "holdfast-start", pidDirectory.toString()));
-        command.addAll(newSessionPrefix);
+        command.addAll(setsidCommandPrefix);
         command.addAll(program.command());
         try {
             var process = program.command(command)
@@ -124,7 +124,7 @@ final class ProcessSupervisor implements AutoCloseable {
      * Returns the command prefix that runs a program in a new session without forking. It falls back to Perl, because
      * macOS has no {@code setsid}, and is empty if neither is installed.
      */
-    private static List<String> findNewSessionPrefix() {
+    private static List<String> findSetsidCommandPrefix() {
         if (isOnPath("setsid")) {
             return List.of("setsid");
         }

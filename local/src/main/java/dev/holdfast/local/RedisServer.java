@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 import redis.embedded.core.ExecutableProvider;
 
 /** One Redis node, which runs as a child process on the given port. */
-record RedisServer(RestartableProcess program, int port) {
+record RedisServer(RestartableProcess process, int port) {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
     static RedisServer of(ProcessSupervisor processSupervisor, RedisBinary binary, String name, int port)
@@ -45,12 +45,12 @@ record RedisServer(RestartableProcess program, int port) {
 
     /** Starts the Redis node, and waits until it responds to PING. */
     void start() throws LauncherException {
-        program.start();
+        process.start();
         awaitResponsive();
     }
 
     void awaitResponsive() throws LauncherException {
-        program.awaitResponsive(port, this::respondsToPing, START_TIMEOUT);
+        process.awaitResponsive(port, this::respondsToPing, START_TIMEOUT);
     }
 
     private boolean respondsToPing() {
@@ -82,14 +82,14 @@ record RedisServer(RestartableProcess program, int port) {
          */
         static RedisBinary find(@Nullable String chosenPath, Path directory) throws LauncherException {
             if (chosenPath != null) {
-                return probe(chosenPath)
+                return checkVersion(chosenPath)
                         .orElseThrow(() -> new UsageException(chosenPath
                                 + " is not a Redis server of version 6.2 or later that runs here; name another one with"
                                 + " --redis-server"));
             }
-            return probe("redis-server")
-                    .or(() -> probe("valkey-server"))
-                    .or(() -> extractBundledBinary(directory).flatMap(RedisBinary::probe))
+            return checkVersion("redis-server")
+                    .or(() -> checkVersion("valkey-server"))
+                    .or(() -> extractBundledBinary(directory).flatMap(RedisBinary::checkVersion))
                     .orElseThrow(() -> new LauncherException(
                             "no Redis server of version 6.2 or later runs on this machine; install redis or name"
                                     + " one with --redis-server PATH. On Apple silicon, the bundled one needs"
@@ -108,7 +108,7 @@ record RedisServer(RestartableProcess program, int port) {
             }
         }
 
-        private static Optional<RedisBinary> probe(String path) {
+        private static Optional<RedisBinary> checkVersion(String path) {
             try {
                 var process = new ProcessBuilder(path, "--version")
                         .redirectErrorStream(true)

@@ -86,8 +86,8 @@ final class RestartableProcess {
     }
 
     /** Sends SIGTERM to all the processes at once, and SIGKILL to those that have not exited within the timeout. */
-    static void stopAll(List<RestartableProcess> programs, Duration timeout) {
-        var running = programs.stream().filter(RestartableProcess::isAlive).toList();
+    static void stopAll(List<RestartableProcess> processes, Duration timeout) {
+        var running = processes.stream().filter(RestartableProcess::isAlive).toList();
         running.forEach(
                 restartableProcess -> restartableProcess.requireProcess().destroy());
         var deadline = System.nanoTime() + timeout.toNanos();

@@ -14,9 +14,9 @@ import java.util.stream.IntStream;
  * The current owners of a lock's shards.
  *
  * @param shardCount the total number of shards
- * @param holders the current term of each shard that has an owner, with the shard number as its slot
+ * @param currentTerms the current term of each shard that has an owner, with the shard number as its slot
  */
-record ShardOwners(int shardCount, List<ObservedTerm> holders) {
+record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     // The thresholds for flapping shards. They must match those of the kubectl plugin.
     private static final Duration FLAPPING_WINDOW = Duration.ofMinutes(10);
     private static final int MAX_OWNER_CHANGES_IN_WINDOW = 5;
@@ -29,7 +29,7 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
     record FlappingShards(List<Integer> shards, int ownerLossCount) {}
 
     List<Integer> unownedShards() {
-        var owned = holders.stream().map(ObservedTerm::slot).toList();
+        var owned = currentTerms.stream().map(ObservedTerm::slot).toList();
         return IntStream.range(0, shardCount)
                 .boxed()
                 .filter(shard -> !owned.contains(shard))
@@ -38,11 +38,11 @@ record ShardOwners(int shardCount, List<ObservedTerm> holders) {
 
     /** Whether every shard is owned by a different pod, so that an additional pod would get none. */
     boolean hasDistinctOwnerPerShard() {
-        return holders.stream().map(ObservedTerm::pod).distinct().count() >= shardCount;
+        return currentTerms.stream().map(ObservedTerm::pod).distinct().count() >= shardCount;
     }
 
     List<Integer> shardsOf(String pod) {
-        return holders.stream()
+        return currentTerms.stream()
                 .filter(term -> term.pod().equals(pod))
                 .map(term -> requireNonNull(term.slot()))
                 .toList();

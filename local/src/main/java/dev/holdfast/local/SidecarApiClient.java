@@ -24,9 +24,9 @@ record SidecarApiClient(int port) {
     /**
      * A shard that a pod owns.
      *
-     * @param leaving whether the shard is being handed over. The pod still owns it until that completes.
+     * @param isHandingOver whether the shard is being handed over. The pod still owns it until that completes.
      */
-    record OwnedShard(int shard, long fencingToken, boolean leaving) {}
+    record OwnedShard(int shard, long fencingToken, boolean isHandingOver) {}
 
     /**
      * The state of one lock, as a sidecar reports it.
@@ -93,12 +93,12 @@ record SidecarApiClient(int port) {
                             .toList());
         }
 
-        private static Stream<OwnedShard> parseShards(JsonNode shards, boolean leaving) {
+        private static Stream<OwnedShard> parseShards(JsonNode shards, boolean isHandingOver) {
             return shards.valueStream()
                     .map(each -> new OwnedShard(
                             each.path("shard").asInt(),
                             each.path("fencingToken").asLong(),
-                            leaving));
+                            isHandingOver));
         }
     }
 

@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 final class TermLog {
     private static final int MAX_HISTORY_ENTRIES = 20;
 
-    private final List<TrackedTerm> entries = new ArrayList<>();
+    private final List<TrackedTerm> recentTerms = new ArrayList<>();
     private final Duration leaseDuration;
-    private long termCount;
+    private long totalTermCount;
 
     /**
      * Creates an empty history.
@@ -76,8 +76,8 @@ final class TermLog {
             this.leaseExpiresAt = now;
         }
 
-        private void updateFromResponse(@Nullable LockStateResponse response, boolean superseded, Instant now) {
-            if (response != null && !superseded && Objects.equals(response.fencingToken(), token)) {
+        private void updateFromResponse(@Nullable LockStateResponse response, boolean hasNewerHolder, Instant now) {
+            if (response != null && !hasNewerHolder && Objects.equals(response.fencingToken(), token)) {
                 // The pod still holds the lock. If the term was marked as ended because the pod did not respond in
                 // time, this undoes that.
                 lastSeenAt = now;
@@ -86,7 +86,7 @@ final class TermLog {
                 endedAt = null;
             } else if (endedAt == null && response == null) {
                 endReason = TermEndReason.Vanished;
-                endedAt = superseded || now.isAfter(leaseExpiresAt) ? lastSeenAt : null;
+                endedAt = hasNewerHolder || now.isAfter(leaseExpiresAt) ? lastSeenAt : null;
             } else if (endedAt == null && response != null) {
                 boolean vanished = endReason == TermEndReason.Vanished;
                 endedAt = vanished ? lastSeenAt : now;
@@ -106,19 +106,19 @@ final class TermLog {
             if (response != null
                     && response.fencingToken() != null
                     && isNewerThanKnownTokens(response.slot(), response.fencingToken())) {
-                entries.add(new TrackedTerm(row.pod(), response, now));
-                termCount++;
+                recentTerms.add(new TrackedTerm(row.pod(), response, now));
+                totalTermCount++;
             }
         }
         for (var row : rows) {
-            for (var trackedTerm : entries) {
+            for (var trackedTerm : recentTerms) {
                 if (trackedTerm.pod.equals(row.pod())) {
                     trackedTerm.updateFromResponse(
                             row.response(), !isNewerThanKnownTokens(trackedTerm.slot, trackedTerm.token + 1), now);
                 }
             }
         }
-        for (var oldest = entries.iterator(); entries.size() > MAX_HISTORY_ENTRIES && oldest.hasNext(); ) {
+        for (var oldest = recentTerms.iterator(); recentTerms.size() > MAX_HISTORY_ENTRIES && oldest.hasNext(); ) {
             if (oldest.next().endedAt != null) {
                 oldest.remove();
             }
@@ -126,13 +126,13 @@ final class TermLog {
     }
 
     private boolean isNewerThanKnownTokens(@Nullable Integer slot, long token) {
-        return entries.stream()
+        return recentTerms.stream()
                 .noneMatch(trackedTerm -> Objects.equals(trackedTerm.slot, slot) && trackedTerm.token >= token);
     }
 
     /** Returns the most recent terms, newest last. */
     List<ObservedTerm> terms() {
-        return entries.stream()
+        return recentTerms.stream()
                 .map(trackedTerm -> new ObservedTerm(
                         trackedTerm.pod,
                         trackedTerm.slot,
@@ -147,7 +147,7 @@ final class TermLog {
         return terms().stream().filter(turn -> turn.until() == null).toList();
     }
 
-    long termCount() {
-        return termCount;
+    long totalTermCount() {
+        return totalTermCount;
     }
 }

@@ -53,7 +53,7 @@ final class YamlDocument {
 
     private final YamlText file;
     /** The document's YAML nodes by path, such as {@code spec.ports[0].name}. The root has the empty path. */
-    private final Map<String, Node> nodesByPath = new HashMap<>();
+    private final Map<String, Node> yamlNodesByPath = new HashMap<>();
 
     private final JsonNode json;
 
@@ -68,7 +68,7 @@ final class YamlDocument {
     }
 
     private void indexNodes(String path, Node node) throws UsageException {
-        nodesByPath.put(path, node);
+        yamlNodesByPath.put(path, node);
         if (node.isTwoStepsConstruction()) {
             throw invalidFieldError(path, "contains itself; remove the alias");
         }
@@ -120,7 +120,7 @@ final class YamlDocument {
     /** Returns each entry of a top-level list field as a document of its own, or none if the field is missing. */
     List<YamlDocument> listEntries(String path) throws UsageException {
         var entries = new ArrayList<YamlDocument>();
-        if (nodesByPath.get(path) instanceof SequenceNode list) {
+        if (yamlNodesByPath.get(path) instanceof SequenceNode list) {
             for (int i = 0; i < list.getValue().size(); i++) {
                 if (json.path(path).hasNonNull(i)) {
                     entries.add(new YamlDocument(
@@ -159,7 +159,7 @@ final class YamlDocument {
                             + "; known: " + known);
         } catch (MismatchedInputException e) {
             var field = pathOfError(path, e);
-            throw invalidFieldError(field, describeTypeMismatch(nodesByPath.get(field), e.getTargetType()));
+            throw invalidFieldError(field, describeTypeMismatch(yamlNodesByPath.get(field), e.getTargetType()));
         } catch (JsonProcessingException e) {
             throw invalidFieldError(
                     e instanceof JsonMappingException at ? pathOfError(path, at) : path,
@@ -221,10 +221,10 @@ final class YamlDocument {
      */
     private UsageException errorAtPath(String path, String what) {
         var fieldPath = path;
-        while (!nodesByPath.containsKey(fieldPath) && !fieldPath.isEmpty()) {
+        while (!yamlNodesByPath.containsKey(fieldPath) && !fieldPath.isEmpty()) {
             fieldPath = parentPath(fieldPath);
         }
-        var node = nodesByPath.get(fieldPath);
+        var node = yamlNodesByPath.get(fieldPath);
         return file.errorAtLine(node == null ? 1 : node.getStartMark().getLine() + 1, what);
     }
 

@@ -51,9 +51,9 @@ class CeleryBeatExampleTest {
 
             first.api().resign("beat", Duration.ofSeconds(5));
             awaitWork(journal, second);
-            second.program().freeze();
+            second.process().freeze();
             awaitWork(journal, first);
-            second.program().thaw();
+            second.process().thaw();
         }
 
         assertThat(Files.readAllLines(journal))

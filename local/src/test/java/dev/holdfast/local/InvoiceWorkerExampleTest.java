@@ -83,9 +83,9 @@ class InvoiceWorkerExampleTest {
                 .extracting(Entry::token)
                 .isEqualTo(before.token());
 
-        handOver(pod -> pod.program().kill());
+        handOver(pod -> pod.process().kill());
         for (var pod : example.pods()) {
-            if (!pod.program().isAlive()) {
+            if (!pod.process().isAlive()) {
                 pod.start();
             }
         }
@@ -95,15 +95,15 @@ class InvoiceWorkerExampleTest {
         example.signal("CONT", suspended);
         example.awaitEntries(paid, 3, entry -> !entry.pod().equals(suspended.name()));
 
-        var frozen = handOver(pod -> pod.program().freeze());
-        frozen.program().thaw();
+        var frozen = handOver(pod -> pod.process().freeze());
+        frozen.process().thaw();
 
         // A rollout stops the worker first, and then its sidecar.
         handOver(pod -> {
             var worker = example.worker(pod);
             RestartableProcess.stopAll(List.of(worker), Duration.ofSeconds(10));
             assertThat(worker.onExit().get(1, TimeUnit.SECONDS)).isZero();
-            RestartableProcess.stopAll(List.of(pod.program()), Duration.ofSeconds(10));
+            RestartableProcess.stopAll(List.of(pod.process()), Duration.ofSeconds(10));
         });
 
         RestartableProcess.stopAll(List.of(producer), Duration.ofSeconds(10));

@@ -109,7 +109,7 @@ class LockDiagnosisTest {
                             .map(pod -> new PodLockState(pod.name(), "pay", pod.response()))
                             .toList(),
                     now);
-            return new LockDiagnosis(lock, 3, turns, seen, Instant.EPOCH, now).toSnapshot(List.of());
+            return new LockDiagnosis(lock, 3, turns, seen, Instant.EPOCH, now).toWebUiLock(List.of());
         }
 
         private @Nullable LockStateResponse answer(String pod, String state, int seconds) {

@@ -47,7 +47,7 @@ class MutualExclusionMonitorTest {
     @Test
     void reportsANewHolderBeforeTheLeaseOfAKilledOneExpires() {
         held("a", 1, 0, 1000);
-        watch.recordFault("a", millis(5));
+        watch.recordKillOrFreeze("a", millis(5));
         held("b", 2, 900, 1000);
         held("b", 2, 910, 1000);
 
@@ -57,7 +57,7 @@ class MutualExclusionMonitorTest {
     @Test
     void acceptsANewHolderAfterTheLeaseOfAKilledOneExpired() {
         held("a", 1, 0, 1000);
-        watch.recordFault("a", millis(5));
+        watch.recordKillOrFreeze("a", millis(5));
         held("b", 2, 1000, 1000);
         held("b", 2, 1010, 1000);
 
@@ -67,7 +67,7 @@ class MutualExclusionMonitorTest {
     @Test
     void reportsAThawedHolderThatStillSaysHeld() {
         held("a", 1, 0, 1000);
-        watch.recordFault("a", millis(5));
+        watch.recordKillOrFreeze("a", millis(5));
         held("b", 2, 1100, 1000);
         held("b", 2, 1110, 1000);
         held("a", 1, 1120, 1);
@@ -79,7 +79,7 @@ class MutualExclusionMonitorTest {
     void ignoresTheKillOfAPodThatNoLongerHeld() {
         held("a", 1, 0, 1000);
         notHeld("a", 10);
-        watch.recordFault("a", millis(20));
+        watch.recordKillOrFreeze("a", millis(20));
         held("b", 2, 30, 1000);
         held("b", 2, 40, 1000);
 

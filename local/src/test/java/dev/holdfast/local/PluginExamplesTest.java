@@ -104,7 +104,7 @@ class PluginExamplesTest {
             var started = time(
                     condition(example.path("lock"), lock.spec().suspends() ? "Suspended" : "Held"),
                     "lastTransitionTime");
-            return new LockDiagnosis(lock, 3, turns, seen, started.orElse(now), now).toSnapshot(List.of());
+            return new LockDiagnosis(lock, 3, turns, seen, started.orElse(now), now).toWebUiLock(List.of());
         }
 
         private Stream<JsonNode> terms() {

@@ -146,7 +146,7 @@ class RealClientsTest {
 
         // Node tries once, after three seconds, and closes the source if that is refused. A busy machine starts slower.
         client.freeze();
-        holder.program().kill();
+        holder.process().kill();
         holder.start();
         client.thaw();
         awaitOutput(client, "state false\n");

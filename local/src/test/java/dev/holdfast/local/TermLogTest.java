@@ -54,7 +54,7 @@ class TermLogTest {
         at(10, holds("a", 1));
 
         assertThat(turns()).containsExactly("a 0-");
-        assertThat(log.termCount()).isOne();
+        assertThat(log.totalTermCount()).isOne();
     }
 
     /** The answers of one look are true at different instants. */
@@ -73,7 +73,7 @@ class TermLogTest {
         }
 
         assertThat(turns()).hasSize(20).startsWith("a 1-", "b 12-13 Released").endsWith("b 30-");
-        assertThat(log.termCount()).isEqualTo(31);
+        assertThat(log.totalTermCount()).isEqualTo(31);
     }
 
     private void at(long second, PodLockState... rows) {

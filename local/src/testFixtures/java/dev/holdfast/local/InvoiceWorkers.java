@@ -117,7 +117,7 @@ final class InvoiceWorkers implements AutoCloseable {
 
     /** Sends {@code STOP} or {@code CONT} to all processes of a pod, as if its machine were suspended. */
     void signal(String signal, Pod pod) throws Exception {
-        var processes = new ArrayList<>(List.of(pod.program().pid(), worker(pod).pid()));
+        var processes = new ArrayList<>(List.of(pod.process().pid(), worker(pod).pid()));
         ProcessHandle.of(worker(pod).pid()).stream()
                 .flatMap(ProcessHandle::descendants)
                 .map(ProcessHandle::pid)
