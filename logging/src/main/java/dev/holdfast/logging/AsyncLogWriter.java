@@ -26,9 +26,9 @@ final class AsyncLogWriter {
 
     private final Function<LogEvent, String> formatter;
     private final OutputStream stream;
-    private final Duration writeTimeout;
+    private final Duration writeWaitTimeout;
     private final BlockingQueue<QueuedEvent> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
-    private final AtomicLong droppedCount = new AtomicLong();
+    private final AtomicLong droppedEventCount = new AtomicLong();
     private volatile boolean isBacklogged;
 
     private record QueuedEvent(LogEvent event, CountDownLatch written) {}
@@ -37,8 +37,8 @@ final class AsyncLogWriter {
         this(formatter, stream, Duration.ofMillis(100));
     }
 
-    AsyncLogWriter(Function<LogEvent, String> formatter, OutputStream stream, Duration writeTimeout) {
-        this.writeTimeout = writeTimeout;
+    AsyncLogWriter(Function<LogEvent, String> formatter, OutputStream stream, Duration writeWaitTimeout) {
+        this.writeWaitTimeout = writeWaitTimeout;
         this.formatter = formatter;
         this.stream = stream;
         Thread.ofPlatform().daemon().name("holdfast-log").start(this::runWriterLoop);
@@ -51,10 +51,10 @@ final class AsyncLogWriter {
     void write(LogEvent event) {
         QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));
         if (!queue.offer(queuedEvent)) {
-            droppedCount.incrementAndGet();
+            droppedEventCount.incrementAndGet();
         } else if (!isBacklogged) {
             try {
-                isBacklogged = !queuedEvent.written.await(writeTimeout.toMillis(), TimeUnit.MILLISECONDS);
+                isBacklogged = !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
             }
@@ -65,7 +65,7 @@ final class AsyncLogWriter {
         while (true) {
             try {
                 QueuedEvent next = queue.take();
-                long missing = droppedCount.getAndSet(0);
+                long missing = droppedEventCount.getAndSet(0);
                 if (missing > 0) {
                     write(formatter.apply(new LogEvent(
                             next.event.time(),

@@ -20,7 +20,7 @@ import org.slf4j.spi.SLF4JServiceProvider;
  */
 public final class LogProvider implements SLF4JServiceProvider {
 
-    private final IMarkerFactory markers = new BasicMarkerFactory();
+    private final IMarkerFactory markerFactory = new BasicMarkerFactory();
     private final MDCAdapter mdc = new BasicMDCAdapter();
     private @Nullable ILoggerFactory loggerFactory;
 
@@ -56,7 +56,7 @@ public final class LogProvider implements SLF4JServiceProvider {
 
     @Override
     public IMarkerFactory getMarkerFactory() {
-        return markers;
+        return markerFactory;
     }
 
     @Override

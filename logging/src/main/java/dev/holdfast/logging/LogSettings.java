@@ -13,10 +13,10 @@ import org.slf4j.event.Level;
  * {@code HOLDFAST_LOG_LEVEL} sets the level of all loggers (default INFO), and can override it for single loggers, as
  * in {@code INFO,io.javaoperatorsdk=DEBUG}.
  *
- * @param levels the levels by logger name; the entry for the empty name is the default level
+ * @param levelsByLoggerName the levels by logger name; the entry for the empty name is the default level
  * @param warnings one warning message for each invalid setting
  */
-record LogSettings(boolean isTextFormat, Map<String, Level> levels, List<String> warnings) {
+record LogSettings(boolean isTextFormat, Map<String, Level> levelsByLoggerName, List<String> warnings) {
 
     static LogSettings fromEnvironment(Map<String, String> environment) {
         List<String> warnings = new ArrayList<>(0);
@@ -24,19 +24,19 @@ record LogSettings(boolean isTextFormat, Map<String, Level> levels, List<String>
         if (!format.isEmpty() && !format.equalsIgnoreCase("json") && !format.equalsIgnoreCase("text")) {
             warnings.add("HOLDFAST_LOG_FORMAT is \"" + format + "\"; json is used; set json or text");
         }
-        Map<String, Level> levels = new TreeMap<>(Map.of("", Level.INFO));
+        Map<String, Level> levelsByLoggerName = new TreeMap<>(Map.of("", Level.INFO));
         for (String part : environment.getOrDefault("HOLDFAST_LOG_LEVEL", "").split(",", 0)) {
             String setting = part.strip();
             int equals = setting.indexOf('=');
             Optional<Level> level = parseLevel(setting.substring(equals + 1).strip());
             if (level.isPresent()) {
-                levels.put(setting.substring(0, Math.max(0, equals)).strip(), level.get());
+                levelsByLoggerName.put(setting.substring(0, Math.max(0, equals)).strip(), level.get());
             } else if (!setting.isEmpty()) {
                 warnings.add("HOLDFAST_LOG_LEVEL has \"" + setting
                         + "\", which is ignored; set TRACE, DEBUG, INFO, WARN or ERROR, or logger=LEVEL");
             }
         }
-        return new LogSettings(format.equalsIgnoreCase("text"), levels, List.copyOf(warnings));
+        return new LogSettings(format.equalsIgnoreCase("text"), levelsByLoggerName, List.copyOf(warnings));
     }
 
     private static Optional<Level> parseLevel(String name) {
@@ -53,11 +53,11 @@ record LogSettings(boolean isTextFormat, Map<String, Level> levels, List<String>
      */
     Level levelOf(String logger) {
         for (int end = logger.length(); end > 0; end = logger.lastIndexOf('.', end - 1)) {
-            Level level = levels.get(logger.substring(0, end));
+            Level level = levelsByLoggerName.get(logger.substring(0, end));
             if (level != null) {
                 return level;
             }
         }
-        return levels.getOrDefault("", Level.INFO);
+        return levelsByLoggerName.getOrDefault("", Level.INFO);
     }
 }
