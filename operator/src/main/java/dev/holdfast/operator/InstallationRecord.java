@@ -22,7 +22,7 @@ final class InstallationRecord {
 
     private final KubernetesClient client;
     private final String namespace;
-    private volatile @Nullable Boolean isUpgraded;
+    private volatile @Nullable Boolean wasUpgradedFromOldVersion;
 
     InstallationRecord(KubernetesClient client, String namespace) {
         this.client = client;
@@ -33,8 +33,8 @@ final class InstallationRecord {
      * Whether the installation was upgraded. An upgraded installation keeps the older default settings. Returns true
      * until {@link #load} succeeds, because those defaults are the conservative choice.
      */
-    boolean isUpgraded() {
-        return !Boolean.FALSE.equals(isUpgraded);
+    boolean wasUpgradedFromOldVersion() {
+        return !Boolean.FALSE.equals(wasUpgradedFromOldVersion);
     }
 
     /**
@@ -45,12 +45,12 @@ final class InstallationRecord {
      * @throws KubernetesClientException if a request fails
      */
     boolean load() {
-        if (isUpgraded != null) {
+        if (wasUpgradedFromOldVersion != null) {
             return false;
         }
         Lease found = findLease(RECORD_LEASE_NAME);
         Lease record = found == null ? create(findLease(LeaderElection.LEASE_NAME) != null) : found;
-        isUpgraded = !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
+        wasUpgradedFromOldVersion = !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
         return true;
     }
 

@@ -25,15 +25,15 @@ final class InterimReconciler implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.StandIn");
 
     private static final Duration LEASE_POLL_INTERVAL = Duration.ofSeconds(1);
-    private static final Duration SYNC_INTERVAL = Duration.ofMillis(100);
+    private static final Duration ENDPOINT_SYNC_INTERVAL = Duration.ofMillis(100);
 
     private final Supplier<@Nullable Lease> leaseReader;
     private final LeaderLiveness leaderLiveness;
     private final Supplier<EndpointSync> endpointSyncFactory;
-    private final BooleanSupplier canRoute;
+    private final BooleanSupplier areRoutingCachesCurrent;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
-    private volatile boolean mayLeaderBeLost = true;
+    private volatile boolean mayLeaderBeDown = true;
     /** The task that updates Services and labels. Null while a leader does that work. */
     private @Nullable EndpointSync endpointSync;
 
@@ -47,11 +47,11 @@ final class InterimReconciler implements AutoCloseable {
             Supplier<@Nullable Lease> leaseReader,
             String identity,
             Supplier<EndpointSync> endpointSyncFactory,
-            BooleanSupplier canRoute) {
+            BooleanSupplier areRoutingCachesCurrent) {
         this.leaseReader = leaseReader;
         this.leaderLiveness = new LeaderLiveness(identity);
         this.endpointSyncFactory = endpointSyncFactory;
-        this.canRoute = canRoute;
+        this.areRoutingCachesCurrent = areRoutingCachesCurrent;
     }
 
     /**
@@ -66,15 +66,15 @@ final class InterimReconciler implements AutoCloseable {
      * Whether the operator may have no working leader: the last read of the Lease showed the leader as absent, or no
      * renewal has been seen yet. True before the first read.
      */
-    boolean mayLeaderBeLost() {
-        return mayLeaderBeLost;
+    boolean mayLeaderBeDown() {
+        return mayLeaderBeDown;
     }
 
     private void run() {
         try {
-            while (!closed && !leaderLiveness.hasTakenOver(System.nanoTime())) {
+            while (!closed && !leaderLiveness.isLeadingAndWarmedUp(System.nanoTime())) {
                 leaderLiveness.observe(readLeaseOrNull(), System.nanoTime());
-                mayLeaderBeLost = leaderLiveness.mayLeaderBeLost();
+                mayLeaderBeDown = leaderLiveness.mayLeaderBeDown();
                 if (leaderLiveness.isLeaderAbsent()) {
                     syncEndpointsFor(LEASE_POLL_INTERVAL);
                 } else {
@@ -108,8 +108,8 @@ final class InterimReconciler implements AutoCloseable {
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < duration.toNanos()) {
             // Back off after a failure, so that a failing API server does not get the same requests ten times a second.
-            boolean hasFailed = canRoute.getAsBoolean() && !running.syncEndpoints();
-            Thread.sleep(hasFailed ? LEASE_POLL_INTERVAL : SYNC_INTERVAL);
+            boolean hasFailed = areRoutingCachesCurrent.getAsBoolean() && !running.syncEndpoints();
+            Thread.sleep(hasFailed ? LEASE_POLL_INTERVAL : ENDPOINT_SYNC_INTERVAL);
         }
     }
 

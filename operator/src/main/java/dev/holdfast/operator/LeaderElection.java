@@ -88,15 +88,15 @@ final class LeaderElection implements AutoCloseable {
     private final KubernetesClient client;
     private final String namespace;
     private final String identity;
-    private final Function<KubernetesClient, ReconcileLoops> loopsFactory;
+    private final Function<KubernetesClient, ReconcileLoops> reconcileLoopsFactory;
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
     /** Wakes the election thread when one of the state flags has changed. */
     private final Semaphore wakeUpSignal = new Semaphore(0);
 
-    private final RedisIsolationDetector isolation = new RedisIsolationDetector();
+    private final RedisIsolationDetector redisIsolationDetector = new RedisIsolationDetector();
 
     private volatile boolean closed;
-    private volatile boolean hasFilledCaches;
+    private volatile boolean hasEverFilledCaches;
     private volatile boolean leading;
     private volatile boolean isUnauthorized;
     private volatile Optional<String> previousInstallationConflict = Optional.empty();
@@ -109,13 +109,13 @@ final class LeaderElection implements AutoCloseable {
      *
      * @param identity the holder identity for the Lease. It must be unique for each start of the process, so that a
      *     restarted replica does not believe that it still leads
-     * @param loopsFactory creates new reconcile loops for each campaign; may throw
+     * @param reconcileLoopsFactory creates new reconcile loops for each campaign; may throw
      */
     LeaderElection(
             KubernetesClient client,
             String namespace,
             String identity,
-            Function<KubernetesClient, ReconcileLoops> loopsFactory) {
+            Function<KubernetesClient, ReconcileLoops> reconcileLoopsFactory) {
         this.client = new KubernetesClientBuilder()
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
@@ -128,7 +128,7 @@ final class LeaderElection implements AutoCloseable {
                 .build();
         this.namespace = namespace;
         this.identity = identity;
-        this.loopsFactory = loopsFactory;
+        this.reconcileLoopsFactory = reconcileLoopsFactory;
     }
 
     /**
@@ -235,8 +235,8 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /** Whether the informer caches have been filled at least once since this process started. */
-    boolean hasFilledCaches() {
-        return hasFilledCaches;
+    boolean hasEverFilledCaches() {
+        return hasEverFilledCaches;
     }
 
     private void run() {
@@ -293,25 +293,25 @@ final class LeaderElection implements AutoCloseable {
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
         wasEtcdRestored = false;
-        try (ReconcileLoops loops = loopsFactory.apply(client);
+        try (ReconcileLoops loops = reconcileLoopsFactory.apply(client);
                 InterimReconciler interimReconciler =
-                        new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::canRoute);
+                        new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::areRoutingCachesCurrent);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
                     loops.watchTracker.logStale();
                     if (!won.get()) {
-                        loops.pollRedisAsStandby(interimReconciler.mayLeaderBeLost());
-                    } else if (leading && isolation.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
+                        loops.pollRedisAsStandby(interimReconciler.mayLeaderBeDown());
+                    } else if (leading && redisIsolationDetector.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
                         setAndWakeUp(resigned);
                     }
                 })) {
             standby.start();
             loops.fillCaches();
-            if (!awaitPreviousInstallation(loops)) {
+            if (!awaitPreviousInstallationUnused(loops)) {
                 return false;
             }
             election = newElector(won, lost).start();
             interimReconciler.start();
-            hasFilledCaches = true;
+            hasEverFilledCaches = true;
             var _ = loops.informerFailure.thenRun(wakeUpSignal::release);
             while (!lost.get()
                     && !resigned.get()
@@ -322,16 +322,16 @@ final class LeaderElection implements AutoCloseable {
                     throw new IllegalStateException("an informer has stopped", loops.informerFailure.resultNow());
                 }
                 if (won.get() && !leading) {
-                    if (!awaitCaches(loops, lost)) {
+                    if (!awaitCachesCaughtUp(loops, lost)) {
                         return false;
                     }
                     loops.startReconciling();
-                    redisLacksQuorum = loops::lacksQuorum;
+                    redisLacksQuorum = loops::clusterRedisLacksQuorum;
                     leading = true;
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
-                    if (!loops.canRoute() && !awaitCaches(loops, lost)) {
+                    if (!loops.areRoutingCachesCurrent() && !awaitCachesCaughtUp(loops, lost)) {
                         return false;
                     }
                     loops.startPollers();
@@ -360,7 +360,7 @@ final class LeaderElection implements AutoCloseable {
      *
      * @return false if this replica was closed meanwhile
      */
-    private boolean awaitPreviousInstallation(ReconcileLoops loops) {
+    private boolean awaitPreviousInstallationUnused(ReconcileLoops loops) {
         while (!closed) {
             Optional<String> found = loops.conflictWithPreviousInstallation();
             if (previousInstallationConflict.isEmpty()) {
@@ -382,7 +382,7 @@ final class LeaderElection implements AutoCloseable {
      * @return false if the campaign has ended meanwhile
      * @throws IllegalStateException if the wait takes so long that another replica should lead
      */
-    private boolean awaitCaches(ReconcileLoops loops, AtomicBoolean lost) {
+    private boolean awaitCachesCaughtUp(ReconcileLoops loops, AtomicBoolean lost) {
         long began = System.nanoTime();
         loops.watchTracker.pingAll();
         while (!lost.get() && !closed && !wasEtcdRestored) {

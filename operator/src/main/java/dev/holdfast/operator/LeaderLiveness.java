@@ -20,7 +20,7 @@ final class LeaderLiveness {
      * may first wait up to ten seconds for the Redis nodes, because one of those may have failed together with the old
      * leader.
      */
-    static final Duration WARM_UP_PERIOD = Duration.ofSeconds(15);
+    static final Duration NEW_LEADER_WARM_UP_PERIOD = Duration.ofSeconds(15);
 
     private final String identity;
     private @Nullable String leaseResourceVersion;
@@ -28,7 +28,7 @@ final class LeaderLiveness {
     private boolean hasSeenOtherLeader;
     private @Nullable Long leadingSinceNanos;
     private boolean isLeaderAbsent;
-    private boolean hasSeenRenewal;
+    private boolean hasSeenLeaseRenewal;
 
     /**
      * @param identity this replica's holder identity in the Lease
@@ -48,10 +48,10 @@ final class LeaderLiveness {
             isLeaderAbsent = false;
         } else if (identity.equals(lease.getSpec().getHolderIdentity())) {
             leadingSinceNanos = Objects.requireNonNullElse(leadingSinceNanos, now);
-            isLeaderAbsent = hasSeenOtherLeader && now - leadingSinceNanos < WARM_UP_PERIOD.toNanos();
+            isLeaderAbsent = hasSeenOtherLeader && now - leadingSinceNanos < NEW_LEADER_WARM_UP_PERIOD.toNanos();
         } else {
             if (!lease.getMetadata().getResourceVersion().equals(leaseResourceVersion)) {
-                hasSeenRenewal |= leaseResourceVersion != null;
+                hasSeenLeaseRenewal |= leaseResourceVersion != null;
                 leaseResourceVersion = lease.getMetadata().getResourceVersion();
                 versionFirstSeenNanos = now;
             }
@@ -68,16 +68,16 @@ final class LeaderLiveness {
     }
 
     /** Whether the leader is absent, or this replica has not yet seen another replica renew the Lease. */
-    boolean mayLeaderBeLost() {
-        return isLeaderAbsent || !hasSeenRenewal;
+    boolean mayLeaderBeDown() {
+        return isLeaderAbsent || !hasSeenLeaseRenewal;
     }
 
     /**
      * Whether this replica is the leader and no longer needs the {@link InterimReconciler}. If it has replaced another
-     * leader, that is the case only after {@link #WARM_UP_PERIOD}.
+     * leader, that is the case only after {@link #NEW_LEADER_WARM_UP_PERIOD}.
      */
-    boolean hasTakenOver(long now) {
+    boolean isLeadingAndWarmedUp(long now) {
         return leadingSinceNanos != null
-                && (!hasSeenOtherLeader || now - leadingSinceNanos >= WARM_UP_PERIOD.toNanos());
+                && (!hasSeenOtherLeader || now - leadingSinceNanos >= NEW_LEADER_WARM_UP_PERIOD.toNanos());
     }
 }

@@ -60,7 +60,7 @@ final class OperatorApp implements AutoCloseable {
     private final HttpServer healthServer;
     private volatile boolean shuttingDown;
     /** The current reconcile loops, which are recreated for each leader election. Null before the first election. */
-    private volatile @Nullable ReconcileLoops currentLoops;
+    private volatile @Nullable ReconcileLoops currentReconcileLoops;
 
     /** @param redisClient connects to the Redis nodes */
     OperatorApp(OperatorConfig config, KubernetesClient client, NodeClient redisClient) {
@@ -72,21 +72,21 @@ final class OperatorApp implements AutoCloseable {
                 vertx,
                 config.webhookPort(),
                 new AdmissionHandler(
-                        config.injection(),
+                        config.injectionSettings(),
                         new ApiServerLookup(
-                                client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
-                        metrics::countAdmission));
+                                client, this::hasPodsOnClusterRedis, installationRecord::wasUpgradedFromOldVersion, this::isOpenShift),
+                        metrics::countWebhookAdmission));
         this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
         this.leaderElection = new LeaderElection(
                 client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
-        metrics.registerClockRecoveryCounter(redisClient);
+        metrics.registerClockBasedRecoveryCounter(redisClient);
         metrics.registerLeaderGauge(leaderElection::isLeading);
-        metrics.registerLoopGauges(() -> currentLoops, leaderElection::isLeading);
+        metrics.registerReconcileLoopGauges(() -> currentReconcileLoops, leaderElection::isLeading);
         this.healthServer = LimitedHttpServer.forProbes(vertx, this::serveProbesAndMetrics);
     }
 
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        ReconcileLoops loops = currentLoops;
+        ReconcileLoops loops = currentReconcileLoops;
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
     }
 
@@ -95,7 +95,7 @@ final class OperatorApp implements AutoCloseable {
      * because the replica is not ready then, and so its webhook gets no requests.
      */
     private boolean isOpenShift() {
-        ReconcileLoops loops = currentLoops;
+        ReconcileLoops loops = currentReconcileLoops;
         return loops != null && loops.nodeSetReconciler.isOpenShift();
     }
 
@@ -111,8 +111,8 @@ final class OperatorApp implements AutoCloseable {
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
         if (installationRecord.load()
-                && installationRecord.isUpgraded()
-                && config.injection().autoCpu() == AutoCpuMode.UNLESS_UPGRADED) {
+                && installationRecord.wasUpgradedFromOldVersion()
+                && config.injectionSettings().autoCpu() == AutoCpuMode.UNLESS_UPGRADED) {
             log.info(
                     "sidecars keep a CPU request of 10m, because Holdfast was upgraded, and can starve on a full Kubernetes node;"
                             + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");
@@ -122,18 +122,18 @@ final class OperatorApp implements AutoCloseable {
                         .withConfig(shortTimeoutClient.getConfiguration())
                         .withKubernetesSerialization(shortTimeoutClient.getKubernetesSerialization()),
                 redisClient,
-                config.injection().namespaces(),
+                config.injectionSettings().namespaces(),
                 new NodeSetSettings(
                         config.namespace(),
                         config.secretPropagationTimeout(),
                         config.clusterNodeSetSpec(),
                         config.clusterName(),
-                        config.trustsWallClocks().orElse(!installationRecord.isUpgraded()),
-                        config.injection().sidecarImage(),
+                        config.trustsWallClocks().orElse(!installationRecord.wasUpgradedFromOldVersion()),
+                        config.injectionSettings().sidecarImage(),
                         config.hostNetworkCidrs()),
-                config.ownNodeSetSpec(),
+                config.dedicatedNodeSetSpec(),
                 metrics.newReconcileMetrics());
-        currentLoops = loops;
+        currentReconcileLoops = loops;
         return loops;
     }
 
@@ -149,7 +149,7 @@ final class OperatorApp implements AutoCloseable {
         leaderElection.campaignBlockedReason().ifPresent(notReadyReasons::add);
         // Report not ready until the informer caches have been filled once, so that a broken installation is noticed.
         // Later failures of the reconcile loops do not affect readiness, because the webhook works without them.
-        if (!leaderElection.hasFilledCaches()) {
+        if (!leaderElection.hasEverFilledCaches()) {
             notReadyReasons.add("the operator has not read the locks yet");
         }
         return notReadyReasons;

@@ -21,14 +21,14 @@ import java.util.Set;
  *
  * @param namespace the operator's namespace
  * @param podName the name of this replica's pod
- * @param injection settings of the webhook; the operator reconciles locks in the same namespaces
+ * @param injectionSettings settings of the webhook; the operator reconciles locks in the same namespaces
  * @param clusterNodeSetSpec the spec of the cluster's RedisNodeSet, from the chart; empty if there is none
  * @param webhookCertificateDirectory the directory with an externally issued {@code tls.crt} and {@code tls.key}; empty if the
  *     operator issues the certificate
  * @param webhookPort the webhook's port; 0 picks any free port, in tests only
  * @param healthPort the port for probes and metrics; 0 picks any free port, in tests only
  * @param secretPropagationTimeout how long kubelets may take to propagate a changed Secret to pods
- * @param ownNodeSetSpec the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
+ * @param dedicatedNodeSetSpec the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
  * @param clusterName this cluster's name in node sets that several clusters share; empty if it has no name
  * @param trustsWallClocks whether Redis nodes may rely on wall clocks to leave quarantine early after a majority has
  *     lost its data; if empty, it is true unless the installation was upgraded
@@ -37,13 +37,13 @@ import java.util.Set;
 record OperatorConfig(
         String namespace,
         String podName,
-        InjectionSettings injection,
+        InjectionSettings injectionSettings,
         Optional<Map<String, Object>> clusterNodeSetSpec,
         String webhookCertificateDirectory,
         int webhookPort,
         int healthPort,
         Duration secretPropagationTimeout,
-        Map<String, Object> ownNodeSetSpec,
+        Map<String, Object> dedicatedNodeSetSpec,
         String clusterName,
         Optional<Boolean> trustsWallClocks,
         List<String> hostNetworkCidrs) {

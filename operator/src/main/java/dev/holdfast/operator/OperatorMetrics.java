@@ -47,7 +47,7 @@ final class OperatorMetrics {
     /**
      * Counts one admission request of the webhook. Both labels come from small fixed sets, which limits cardinality.
      */
-    void countAdmission(String decision, String reason) {
+    void countWebhookAdmission(String decision, String reason) {
         registry.counter("holdfast.admissions", "decision", decision, "reason", reason)
                 .increment();
     }
@@ -57,7 +57,7 @@ final class OperatorMetrics {
      * wall clocks kept the fencing tokens in order. It has no labels, so that its series exists before the first
      * increment, which Prometheus would otherwise miss.
      */
-    void registerClockRecoveryCounter(NodeClient nodes) {
+    void registerClockBasedRecoveryCounter(NodeClient nodes) {
         FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockBasedRecoveryCount)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
                 .register(registry);
@@ -75,7 +75,7 @@ final class OperatorMetrics {
      *
      * @param currentLoops supplies the current loops, or null before the first ones exist
      */
-    void registerLoopGauges(Supplier<@Nullable ReconcileLoops> currentLoops, BooleanSupplier isLeading) {
+    void registerReconcileLoopGauges(Supplier<@Nullable ReconcileLoops> currentLoops, BooleanSupplier isLeading) {
         // Some gauges are reported by the leader only, because a former leader keeps its stale caches until it reaches
         // the API server again.
         Supplier<@Nullable ReconcileLoops> leaderLoops = () -> isLeading.getAsBoolean() ? currentLoops.get() : null;
@@ -83,7 +83,7 @@ final class OperatorMetrics {
                 "holdfast.operator.caches.current",
                 "1 if all watches of this replica have responded within the last six seconds",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? 1 : 0);
+                loops -> loops.areAllCachesCurrent() ? 1 : 0);
         registerCountGauge(
                 "holdfast.crowded.node.sets",
                 "Node sets with a majority of their Redis nodes on one Kubernetes node",
@@ -98,17 +98,17 @@ final class OperatorMetrics {
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countLocksWithoutWorker() : 0);
+                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithoutWorker() : 0);
         registerCountGauge(
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countLocksWithUnguardedPods() : 0);
+                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithUnguardedPods() : 0);
         registerCountGauge(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",
                 currentLoops,
-                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.countPodsWithoutSidecar() : 0);
+                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countPodsWithoutSidecar() : 0);
         registerFaultGauge(
                 "holdfast.lock.not.ready",
                 "1 for a lock that is not Ready",
@@ -146,13 +146,13 @@ final class OperatorMetrics {
             String description,
             String label,
             Supplier<@Nullable ReconcileLoops> leaderLoops,
-            Function<ReconcileLoops, Stream<FaultyResource>> subjects) {
+            Function<ReconcileLoops, Stream<FaultyResource>> faultyResources) {
         faultGauges.add(new FaultGauge(
                 registry,
                 name,
                 description,
                 label,
-                () -> Stream.ofNullable(leaderLoops.get()).flatMap(subjects)));
+                () -> Stream.ofNullable(leaderLoops.get()).flatMap(faultyResources)));
     }
 
     private void registerCountGauge(

@@ -59,7 +59,7 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration TERMINATION_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
-    final ReconcileThreads threads = new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
+    final ReconcileThreads reconcileThreads = new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
     final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
     final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
@@ -69,9 +69,9 @@ final class ReconcileLoops implements AutoCloseable {
     final CompletableFuture<Throwable> informerFailure = new CompletableFuture<>();
 
     private final KubernetesClient client;
-    private final Set<String> skippedNamespaces;
+    private final Set<String> forbiddenNamespaces;
     private final NodeSetSettings settings;
-    private final Operator operator;
+    private final Operator sdkOperator;
     private final SharedSets sharedSets;
     private final Poller rollbackGuardPoller;
     private final RefusedWorkloads refusedWorkloads;
@@ -87,34 +87,34 @@ final class ReconcileLoops implements AutoCloseable {
      *
      * @param clientBuilder builds a separate client for these loops, so that only their watches are tracked
      * @param watched the namespaces of locks; empty for all
-     * @param ownNodeSet the spec of the node set for a namespace that requests its own Redis nodes
+     * @param dedicatedNodeSetSpec the spec of the node set for a namespace that requests its own Redis nodes
      */
     ReconcileLoops(
             KubernetesClientBuilder clientBuilder,
             NodeClient nodes,
             Set<String> watched,
             NodeSetSettings settings,
-            Map<String, Object> ownNodeSet,
+            Map<String, Object> dedicatedNodeSetSpec,
             Metrics metrics) {
         this.client = clientBuilder
                 .withHttpClientFactory(TrimmingFactory.reportingTo(watchTracker))
                 .build();
-        this.skippedNamespaces =
+        this.forbiddenNamespaces =
                 watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
         Set<String> served = readableNamespaces(watched);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
-        NodeClient yieldingClient = new PermitReleasingClient(nodes, threads);
+        NodeClient permitReleasingClient = new PermitReleasingClient(nodes, reconcileThreads);
         this.namespaceNodeSets = new NamespaceNodeSets(
-                yieldingClient,
-                threads,
+                permitReleasingClient,
+                reconcileThreads,
                 new Quarantines(client, settings, new InjectedPodSource(), wallClock),
                 System::nanoTime);
-        this.operator = new Operator(overrides -> overrides
+        this.sdkOperator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)
                 .withCloseClientOnStop(false)
                 .withUseSSAToPatchPrimaryResource(true)
-                .withExecutorService(threads.executor)
+                .withExecutorService(reconcileThreads.executor)
                 .withReconciliationTerminationTimeout(TERMINATION_TIMEOUT)
                 // The default handler exits the process, which would take the webhook down too.
                 .withInformerStoppedHandler(
@@ -123,10 +123,10 @@ final class ReconcileLoops implements AutoCloseable {
         this.sharedSets = new SharedSets(client, nodes, settings.clusterName());
         this.nodeSetReconciler = new NodeSetReconciler(
                 client,
-                yieldingClient,
+                permitReleasingClient,
                 sharedSets,
                 directoryContext ->
-                        new TenantDirectory(directoryContext, yieldingClient, namespaceNodeSets, wallClock, settings),
+                        new TenantDirectory(directoryContext, permitReleasingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
                 watchTracker::areCurrent,
                 settings);
@@ -138,8 +138,8 @@ final class ReconcileLoops implements AutoCloseable {
                 settings,
                 namespaceNodeSets::getOrCreateNodes,
                 namespaceNodeSets::ensureLeaseBoundCovers,
-                new DedicatedNodeSetCreator(client, ownNodeSet),
-                new LockAdmin(yieldingClient, nodeSetReconciler::credentials),
+                new DedicatedNodeSetCreator(client, dedicatedNodeSetSpec),
+                new LockAdmin(permitReleasingClient, nodeSetReconciler::credentials),
                 sharedSets);
         this.lockController = register(lockReconciler, served);
         this.nodeSetController =
@@ -203,13 +203,13 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     private Set<String> readableNamespaces(Set<String> watched) {
-        skippedNamespaces.forEach(namespace -> log.atWarn()
+        forbiddenNamespaces.forEach(namespace -> log.atWarn()
                 .addKeyValue("namespace", namespace)
                 .log("the operator has no right to read the locks of this namespace and skips it until it has;"
                         + " if the namespace was deleted, create it and upgrade the chart's release, or remove it"
                         + " from watchNamespaces"));
         Set<String> served =
-                watched.stream().filter(it -> !skippedNamespaces.contains(it)).collect(Collectors.toSet());
+                watched.stream().filter(it -> !forbiddenNamespaces.contains(it)).collect(Collectors.toSet());
         if (served.isEmpty() && !watched.isEmpty()) {
             throw new IllegalStateException(
                     "the operator has no right to read the locks of any namespace in watchNamespaces");
@@ -220,14 +220,14 @@ final class ReconcileLoops implements AutoCloseable {
     /** Whether a skipped namespace has become readable, so that the loops should be recreated to include it. */
     boolean hasNewlyReadableNamespace() {
         try {
-            return skippedNamespaces.stream().anyMatch(this::canListLocks);
+            return forbiddenNamespaces.stream().anyMatch(this::canListLocks);
         } catch (KubernetesClientException _) {
             return false; // Unknown until the API server responds.
         }
     }
 
     private <T extends HasMetadata> Controller<T> register(Reconciler<T> reconciler, Set<String> namespaces) {
-        return (Controller<T>) operator.register(reconciler, overrides -> {
+        return (Controller<T>) sdkOperator.register(reconciler, overrides -> {
             if (!namespaces.isEmpty()) {
                 overrides.settingNamespaces(namespaces);
             }
@@ -245,21 +245,21 @@ final class ReconcileLoops implements AutoCloseable {
      * Whether all informer caches are filled and up to date. If not, the replica only keeps Services and labels
      * pointing at the lock holders, and does not act on the cached state of pods.
      */
-    boolean hasCurrentCaches() {
-        return canRoute() && watchTracker.areCurrent();
+    boolean areAllCachesCurrent() {
+        return areRoutingCachesCurrent() && watchTracker.areCurrent();
     }
 
     /**
      * Whether the caches that are needed to point Services at the lock holders are up to date. If not, the replica
      * writes nothing.
      */
-    boolean canRoute() {
+    boolean areRoutingCachesCurrent() {
         return areCachesFilled && !isClosed.get() && watchTracker.areRoutingWatchesCurrent();
     }
 
     private boolean awaitRoutingCaches() {
         try {
-            while (!isClosed.get() && !canRoute()) {
+            while (!isClosed.get() && !areRoutingCachesCurrent()) {
                 Thread.sleep(CACHE_POLL_INTERVAL);
             }
             return !isClosed.get();
@@ -313,20 +313,20 @@ final class ReconcileLoops implements AutoCloseable {
      * end them sooner if it takes over. Otherwise it pauses that timing. Call it periodically on a standby. It needs no
      * caches, and blocks on network calls.
      */
-    void pollRedisAsStandby(boolean mayLeaderBeLost) {
-        RedisNodeSet cluster = mayLeaderBeLost && settings.clusterNodeSet().isPresent()
+    void pollRedisAsStandby(boolean mayLeaderBeDown) {
+        RedisNodeSet cluster = mayLeaderBeDown && settings.clusterNodeSet().isPresent()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(settings.operatorNamespace())
                         .withName(PodContract.CLUSTER_NODE_SET)
                         .get()
                 : null;
         Optional.ofNullable(cluster)
-                .filter(ReconcileLoops::hasAdmittedNodes)
+                .filter(ReconcileLoops::isManagedAndBootstrapped)
                 .ifPresentOrElse(nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyWatch);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
-    boolean lacksQuorum() {
+    boolean clusterRedisLacksQuorum() {
         return clusterSetWithoutQuorum().isPresent();
     }
 
@@ -350,11 +350,11 @@ final class ReconcileLoops implements AutoCloseable {
                 .getEventSourceManager()
                 .getControllerEventSource()
                 .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
-                .filter(ReconcileLoops::hasAdmittedNodes)
+                .filter(ReconcileLoops::isManagedAndBootstrapped)
                 .filter(set -> set.getStatus().voting() < set.getStatus().quorum());
     }
 
-    private static boolean hasAdmittedNodes(RedisNodeSet set) {
+    private static boolean isManagedAndBootstrapped(RedisNodeSet set) {
         return set.getSpec().external() == null && NodeBootstrap.isBootstrapped(set);
     }
 
@@ -398,7 +398,7 @@ final class ReconcileLoops implements AutoCloseable {
         refusedWorkloadsPoller.close();
         lockController.stop();
         nodeSetController.stop();
-        operator.stop(); // Waits for the running reconciliations.
+        sdkOperator.stop(); // Waits for the running reconciliations.
         nodeSetReconciler.stopStandbyWatch();
         sharedSets.close();
         namespaceNodeSets.stop();

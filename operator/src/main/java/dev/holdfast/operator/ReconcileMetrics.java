@@ -31,7 +31,7 @@ final class ReconcileMetrics implements Metrics {
     private static final String QUEUE_SIZE_GAUGE_PREFIX = "reconciliations.queue.size.";
 
     private final MeterRegistry registry;
-    private final Map<String, AtomicInteger> runningByController = new ConcurrentHashMap<>();
+    private final Map<String, AtomicInteger> runningCountByController = new ConcurrentHashMap<>();
 
     /**
      * The queued resources, by controller name. A plain counter would drift, because SDK versions differ in what they
@@ -127,7 +127,7 @@ final class ReconcileMetrics implements Metrics {
     }
 
     private AtomicInteger runningCount(String controller) {
-        return runningByController.computeIfAbsent(controller, _ -> new AtomicInteger());
+        return runningCountByController.computeIfAbsent(controller, _ -> new AtomicInteger());
     }
 
     private Set<ResourceID> queuedResources(Map<String, Object> metadata) {

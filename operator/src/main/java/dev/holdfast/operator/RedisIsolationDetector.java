@@ -20,10 +20,10 @@ final class RedisIsolationDetector {
      * How long the isolation must last before the leader resigns. Kubernetes needs 50 s to notice a lost Kubernetes
      * node. After that, the Redis pods there are no longer Ready, and so no longer indicate isolation.
      */
-    static final Duration GRACE_PERIOD = Duration.ofMinutes(1);
+    static final Duration ISOLATION_TIME_BEFORE_RESIGNING = Duration.ofMinutes(1);
 
     private OptionalLong isolatedSinceNanos = OptionalLong.empty();
-    private boolean hasResigned;
+    private boolean hasResignedDuringThisIsolation;
 
     /**
      * Whether a quorum of Redis nodes is unreachable although their pods are Ready, which suggests that this replica's
@@ -48,12 +48,12 @@ final class RedisIsolationDetector {
     synchronized boolean shouldResign(boolean isIsolated, long now) {
         if (!isIsolated) {
             isolatedSinceNanos = OptionalLong.empty();
-            hasResigned = false;
+            hasResignedDuringThisIsolation = false;
             return false;
         }
         isolatedSinceNanos = OptionalLong.of(isolatedSinceNanos.orElse(now));
-        boolean isDue = !hasResigned && now - isolatedSinceNanos.getAsLong() >= GRACE_PERIOD.toNanos();
-        hasResigned |= isDue;
+        boolean isDue = !hasResignedDuringThisIsolation && now - isolatedSinceNanos.getAsLong() >= ISOLATION_TIME_BEFORE_RESIGNING.toNanos();
+        hasResignedDuringThisIsolation |= isDue;
         return isDue;
     }
 }

@@ -43,14 +43,14 @@ final class RefusedWorkloads {
      * The next poll is delayed by this multiple of the last poll's duration. The API server reads all Events from etcd
      * to filter them, which is expensive in a large cluster.
      */
-    private static final int BACKOFF_FACTOR = 50;
+    private static final int BACKOFF_TO_POLL_DURATION_RATIO = 50;
 
     private static final Duration MAX_BACKOFF = Duration.ofMinutes(4);
 
     /** Maximum number of workloads that one poll collects, which limits its memory and its requests. */
     private static final int MAX_WORKLOADS = 2000;
 
-    private static final Map<String, String> GROUP_BY_KIND =
+    private static final Map<String, String> API_GROUP_BY_KIND =
             Map.of("ReplicaSet", "apps", "StatefulSet", "apps", "DaemonSet", "apps", "Job", "batch");
 
     /**
@@ -79,7 +79,7 @@ final class RefusedWorkloads {
     private final Supplier<Stream<Pod>> cachedPods;
     private final LongSupplier nanoClock;
     private long nextPollNanos;
-    private volatile List<FaultyResource> lastResult = List.of();
+    private volatile List<FaultyResource> lastRefusedWorkloads = List.of();
 
     /**
      * @param namespaces the namespaces to poll; empty for all
@@ -97,7 +97,7 @@ final class RefusedWorkloads {
      * Returns the workloads that the last poll found, named like {@code Deployment/reports}. Empty if that poll failed.
      */
     Stream<FaultyResource> list() {
-        return lastResult.stream();
+        return lastRefusedWorkloads.stream();
     }
 
     /**
@@ -110,18 +110,18 @@ final class RefusedWorkloads {
         }
         List<FaultyResource> found = List.of();
         try {
-            found = lastRefusals().values().stream()
+            found = listLatestRefusalsByWorkloadUid().values().stream()
                     .flatMap(refusal -> workloadIfStillRefused(refusal).stream())
                     .toList();
         } finally {
-            lastResult = found;
+            lastRefusedWorkloads = found;
             long end = nanoClock.getAsLong();
-            nextPollNanos = end + Math.min((end - start) * BACKOFF_FACTOR, MAX_BACKOFF.toNanos());
+            nextPollNanos = end + Math.min((end - start) * BACKOFF_TO_POLL_DURATION_RATIO, MAX_BACKOFF.toNanos());
         }
     }
 
     /** Returns the latest {@code FailedCreate} Event of each workload, by the workload's uid. */
-    private Map<String, FailedCreateEvent> lastRefusals() {
+    private Map<String, FailedCreateEvent> listLatestRefusalsByWorkloadUid() {
         Map<String, FailedCreateEvent> last = new HashMap<>();
         if (namespaces.isEmpty()) {
             collectRefusals(null, last);
@@ -160,7 +160,7 @@ final class RefusedWorkloads {
         if (involved == null
                 || involved.getUid() == null
                 || event.getLastTimestamp() == null
-                || !GROUP_BY_KIND.containsKey(Objects.toString(involved.getKind(), ""))
+                || !API_GROUP_BY_KIND.containsKey(Objects.toString(involved.getKind(), ""))
                 || !VALID_NAME_PATTERN
                         .matcher(Objects.toString(involved.getName(), ""))
                         .matches()) {
@@ -182,13 +182,13 @@ final class RefusedWorkloads {
         return readWorkload(refusal)
                 .filter(it -> it.getMetadata().getUid().equals(refusal.uid) && !it.isMarkedForDeletion())
                 .filter(it -> refusal.isRefusedByHoldfast || hasLocksAnnotation(it))
-                .filter(it -> lacksPods(refusal.kind, it) && !hasNewerPod(refusal))
+                .filter(it -> lacksPods(refusal.kind, it) && !hasPodCreatedAfterRefusal(refusal))
                 .map(it -> new FaultyResource(refusal.namespace, displayName(refusal, it)));
     }
 
     private Optional<GenericKubernetesResource> readWorkload(FailedCreateEvent refusal) {
         ResourceDefinitionContext type = new ResourceDefinitionContext.Builder()
-                .withGroup(GROUP_BY_KIND.get(refusal.kind))
+                .withGroup(API_GROUP_BY_KIND.get(refusal.kind))
                 .withVersion("v1")
                 .withKind(refusal.kind)
                 .withPlural(refusal.kind.toLowerCase(Locale.ROOT) + 's')
@@ -242,7 +242,7 @@ final class RefusedWorkloads {
      * Whether a pod of the workload was created after the rejection. If so, the workload lacks pods for another reason,
      * such as a rollout.
      */
-    private boolean hasNewerPod(FailedCreateEvent refusal) {
+    private boolean hasPodCreatedAfterRefusal(FailedCreateEvent refusal) {
         return cachedPods
                 .get()
                 .anyMatch(pod -> pod.hasOwnerReferenceFor(refusal.uid)

@@ -47,7 +47,7 @@ class InstallationRecordTest {
         InstallationRecord installationRecord = new InstallationRecord(client, namespace);
         installationRecord.load();
         client.resource(election()).serverSideApply();
-        return installationRecord.isUpgraded();
+        return installationRecord.wasUpgradedFromOldVersion();
     }
 
     @Test

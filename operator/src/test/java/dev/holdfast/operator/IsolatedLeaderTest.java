@@ -57,7 +57,7 @@ class IsolatedLeaderTest {
             isCutOff.set(true);
 
             await().atMost(AWAIT_TIMEOUT.multipliedBy(2)).until(() -> voting(admin) == 0);
-            await().atMost(RedisIsolationDetector.GRACE_PERIOD.plus(AWAIT_TIMEOUT))
+            await().atMost(RedisIsolationDetector.ISOLATION_TIME_BEFORE_RESIGNING.plus(AWAIT_TIMEOUT))
                     .until(second::isLeading);
             await().atMost(AWAIT_TIMEOUT).until(() -> voting(admin) == 1);
             assertThat(first.isLeading()).isFalse();

@@ -45,11 +45,11 @@ class LeaderLivenessTest {
     @Test
     void newReplicaDoubtsTheLeaderUntilItsFirstRenewal() {
         pulse.observe(lease("other", 1, 15), at(0));
-        assertThat(pulse.mayLeaderBeLost()).isTrue();
+        assertThat(pulse.mayLeaderBeDown()).isTrue();
         pulse.observe(lease("other", 2, 15), at(2));
-        assertThat(pulse.mayLeaderBeLost()).isFalse();
+        assertThat(pulse.mayLeaderBeDown()).isFalse();
         pulse.observe(lease("other", 2, 15), at(5));
-        assertThat(pulse.mayLeaderBeLost()).isTrue();
+        assertThat(pulse.mayLeaderBeDown()).isTrue();
     }
 
     @Test
@@ -72,15 +72,15 @@ class LeaderLivenessTest {
         assertThat(isMissed(0, lease("other", 1, 15))).isFalse();
         assertThat(isMissed(16, lease("me", 2, 15))).isTrue();
         assertThat(isMissed(30, lease("me", 9, 15))).isTrue();
-        assertThat(pulse.hasTakenOver(at(30))).isFalse();
-        assertThat(pulse.hasTakenOver(at(31))).isTrue();
+        assertThat(pulse.isLeadingAndWarmedUp(at(30))).isFalse();
+        assertThat(pulse.isLeadingAndWarmedUp(at(31))).isTrue();
     }
 
     @Test
     void firstLeaderGetsNoHelp() {
         assertThat(isMissed(0, null)).isFalse();
-        assertThat(pulse.hasTakenOver(at(0))).isFalse();
+        assertThat(pulse.isLeadingAndWarmedUp(at(0))).isFalse();
         assertThat(isMissed(1, lease("me", 1, 15))).isFalse();
-        assertThat(pulse.hasTakenOver(at(1))).isTrue();
+        assertThat(pulse.isLeadingAndWarmedUp(at(1))).isTrue();
     }
 }

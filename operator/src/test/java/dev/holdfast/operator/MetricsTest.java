@@ -153,7 +153,7 @@ class MetricsTest {
         try (TestReconcileLoops loops = TestReconcileLoops.start(server, other)) {
             AtomicBoolean isLeading = new AtomicBoolean(true);
             OperatorMetrics metrics = new OperatorMetrics();
-            metrics.registerLoopGauges(() -> loops.reconcileLoops, isLeading::get);
+            metrics.registerReconcileLoopGauges(() -> loops.reconcileLoops, isLeading::get);
             assertThat(metrics.scrape()).contains("broken");
 
             isLeading.set(false);

@@ -350,7 +350,7 @@ class NamespaceNodeSetsTest {
         Set<NodeSetResolution> answers = ConcurrentHashMap.newKeySet();
         CountDownLatch answered = new CountDownLatch(100);
         for (int i = 0; i < 100; i++) {
-            loops.threads.executor.execute(() -> {
+            loops.reconcileThreads.executor.execute(() -> {
                 answers.add(loops.namespaceNodeSets.getOrCreateNodes(shop.name()));
                 answered.countDown();
             });

@@ -439,9 +439,9 @@ class QuarantineBoundsTest {
                 .until(
                         () -> shop.lockCondition("payments", "Ready").getMessage(),
                         message -> message.contains("a quorum is expected after the quarantine, at "));
-        assertThat(leaders.getFirst().lacksQuorum()).isTrue();
+        assertThat(leaders.getFirst().clusterRedisLacksQuorum()).isTrue();
         shop.awaitLock("payments", "Ready", "Ready");
-        await().atMost(AWAIT_TIMEOUT).until(() -> !leaders.getFirst().lacksQuorum());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !leaders.getFirst().clusterRedisLacksQuorum());
 
         assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
         assertThat(SecretStore.decodedValue(requireNonNull(operator.secret(NODES)), BOUNDS))

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class RedisIsolationDetectorTest {
 
-    private static final long GRACE = RedisIsolationDetector.GRACE_PERIOD.toNanos();
+    private static final long GRACE = RedisIsolationDetector.ISOLATION_TIME_BEFORE_RESIGNING.toNanos();
 
     @ParameterizedTest
     @CsvSource({"Unreachable, True, true", "Unreachable, False, false", "Quarantined, True, false"})

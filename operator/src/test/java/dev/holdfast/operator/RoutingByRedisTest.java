@@ -134,7 +134,7 @@ class RoutingByRedisTest {
         proxy.closeConnections();
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
-        await().atMost(AWAIT_TIMEOUT).until(() -> leader.canRoute() && !leader.hasCurrentCaches());
+        await().atMost(AWAIT_TIMEOUT).until(() -> leader.areRoutingCachesCurrent() && !leader.areAllCachesCurrent());
 
         awaitTraffic(2);
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();
@@ -152,7 +152,7 @@ class RoutingByRedisTest {
         awaitTraffic(1);
         namespace.awaitHolder("web", "web-1:" + token);
         assertThat(namespace.lockCondition("web", "Ready").getStatus()).isEqualTo("True");
-        assertThat(leader.hasCurrentCaches()).isFalse();
+        assertThat(leader.areAllCachesCurrent()).isFalse();
 
         namespace.createLock("later", "{nodeSet: own, leaseDuration: 3s}");
         secrets.areBroken = false;
