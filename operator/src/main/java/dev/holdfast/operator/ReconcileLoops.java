@@ -136,7 +136,7 @@ final class ReconcileLoops implements AutoCloseable {
                 System::nanoTime,
                 watchTracker,
                 settings,
-                namespaceNodeSets::getOrCreateNodes,
+                namespaceNodeSets::getOrCreateLogicalSet,
                 namespaceNodeSets::ensureLeaseBoundCovers,
                 new DedicatedNodeSetCreator(client, dedicatedNodeSetSpec),
                 new LockAdmin(permitReleasingClient, nodeSetReconciler::credentials),

@@ -122,7 +122,7 @@ class NamespaceNodeSetsTest {
     private Ready provide(TestNamespace namespace) {
         return await().atMost(AWAIT_TIMEOUT)
                 .until(
-                        () -> loops.namespaceNodeSets.getOrCreateNodes(namespace.name()) instanceof Ready ready
+                        () -> loops.namespaceNodeSets.getOrCreateLogicalSet(namespace.name()) instanceof Ready ready
                                 ? Optional.of(ready)
                                 : Optional.<Ready>empty(),
                         Optional::isPresent)
@@ -351,7 +351,7 @@ class NamespaceNodeSetsTest {
         CountDownLatch answered = new CountDownLatch(100);
         for (int i = 0; i < 100; i++) {
             loops.reconcileThreads.executor.execute(() -> {
-                answers.add(loops.namespaceNodeSets.getOrCreateNodes(shop.name()));
+                answers.add(loops.namespaceNodeSets.getOrCreateLogicalSet(shop.name()));
                 answered.countDown();
             });
         }
@@ -444,7 +444,7 @@ class NamespaceNodeSetsTest {
         assertThat(answer.hasQuorum()).isTrue();
         assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
-        assertThat(loops.namespaceNodeSets.getOrCreateNodes(bank.name()))
+        assertThat(loops.namespaceNodeSets.getOrCreateLogicalSet(bank.name()))
                 .isInstanceOfSatisfying(
                         NodeSetResolution.Waiting.class,
                         waiting -> assertThat(waiting.reason()).isEqualTo("NoQuorum"));
@@ -468,8 +468,8 @@ class NamespaceNodeSetsTest {
             }
         }));
         await().atMost(AWAIT_TIMEOUT).until(() -> calls.get() > 0);
-        Ready ofShop = (Ready) before.namespaceNodeSets.getOrCreateNodes(shop.name());
-        Ready ofBank = (Ready) before.namespaceNodeSets.getOrCreateNodes(bank.name());
+        Ready ofShop = (Ready) before.namespaceNodeSets.getOrCreateLogicalSet(shop.name());
+        Ready ofBank = (Ready) before.namespaceNodeSets.getOrCreateLogicalSet(bank.name());
         before.close();
 
         assertThat(provide(shop)).isEqualTo(ofShop);

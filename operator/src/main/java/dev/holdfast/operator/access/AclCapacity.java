@@ -23,7 +23,7 @@ final class AclCapacity {
      * Space in the Secret that namespaces may not use. It is reserved for the Redis configuration, the CAs, the Redis
      * functions of later versions, and the few users that have a third password during a rotation.
      */
-    private static final int RESERVED_BYTES = 48 << 10;
+    private static final int SECRET_HEADROOM_BYTES = 48 << 10;
 
     private static final int RESERVED_PASSWORDS_PER_USER = 2;
     private static final String PLACEHOLDER_HASH = NodeUser.hash("");
@@ -35,12 +35,12 @@ final class AclCapacity {
     /** Returns the namespaces whose new users fit beside the existing ones. Namespaces earlier in the list go first. */
     static List<String> namespacesThatFit(NodeFiles files, List<String> namespaces) {
         int freeBytes = MAX_SECRET_BYTES
-                - RESERVED_BYTES
+                - SECRET_HEADROOM_BYTES
                 - Base64.getDecoder().decode(files.functions()).length
-                - files.users().stream().mapToInt(AclCapacity::reservedBytes).sum();
+                - files.users().stream().mapToInt(AclCapacity::aclBytesReservedFor).sum();
         List<String> fitting = new ArrayList<>();
         for (String namespace : namespaces) {
-            int size = reservedBytes(new NodeUser(
+            int size = aclBytesReservedFor(new NodeUser(
                     NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace, Rights.FUNCTIONS, PLACEHOLDER_UID, List.of()));
             if (size <= freeBytes) {
                 freeBytes -= size;
@@ -58,7 +58,7 @@ final class AclCapacity {
                 <= MAX_SECRET_BYTES;
     }
 
-    private static int reservedBytes(NodeUser user) {
+    private static int aclBytesReservedFor(NodeUser user) {
         List<String> hashes = Collections.nCopies(
                 Math.max(RESERVED_PASSWORDS_PER_USER, user.passwordHashes().size()), PLACEHOLDER_HASH);
         NodeUser changing = new NodeUser(user.name(), user.rights(), user.uid(), hashes);

@@ -39,7 +39,7 @@ record ClusterWideTenants(
 
     @Override
     public boolean isRotatingPassword(NodeFiles files) {
-        return secrets.isPasswordChanging(set, files);
+        return secrets.isRotatingPassword(set, files);
     }
 
     @Override
@@ -54,23 +54,23 @@ record ClusterWideTenants(
 
     @Override
     public Set<String> logicalSetsMissingVotes() {
-        return namespaceNodeSets.setsWithMissingVotes();
+        return namespaceNodeSets.setUidsWithNonVotingNodes();
     }
 
     @Override
     public Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
-        return namespaceNodeSets.earlyAdmissions();
+        return namespaceNodeSets.earlyQuarantineEndPolicies();
     }
 
     @Override
     public void recordExpectedQuorumTimes(Map<String, Instant> byUid) {
-        namespaceNodeSets.expectQuorums(byUid);
+        namespaceNodeSets.recordExpectedQuorumTimes(byUid);
     }
 
     @Override
     public Optional<CapacityCondition> capacityCondition() {
         return Optional.of(namespaceNodeSets
-                .watchLoad(requestReconcile)
+                .monitorLoadAndGetShortage(requestReconcile)
                 .orElseGet(() -> CapacityCondition.forPodCount(
                         namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
     }

@@ -16,17 +16,17 @@ import java.util.TreeMap;
  * without an entry is quarantined for the full {@code maxLeaseDuration}. So it is always safe to lose entries, and
  * never safe to revert to older ones.
  *
- * @param bounds the lease bound of each logical set, by its uid
- * @param lastClockAdmissionAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
+ * @param boundsBySetUid the lease bound of each logical set, by its uid
+ * @param lastClockBasedRecoveryAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
  */
-record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAdmissionAt) {
+record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> lastClockBasedRecoveryAt) {
 
     static final LeaseBounds NONE = new LeaseBounds(Map.of(), Optional.empty());
 
-    private static final String CLOCK_LINE_KEY = "clock";
+    private static final String CLOCK_BASED_RECOVERY_LINE_KEY = "clock";
 
     LeaseBounds {
-        bounds = Map.copyOf(bounds);
+        boundsBySetUid = Map.copyOf(boundsBySetUid);
     }
 
     /**
@@ -44,7 +44,7 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
 
     /** Returns the lease bound of a set. Empty if it has none, or if its bound is still pending. */
     Optional<Duration> effectiveBound(String uid) {
-        return Optional.ofNullable(bounds.get(uid))
+        return Optional.ofNullable(boundsBySetUid.get(uid))
                 .filter(bound -> bound.pendingUntil.isEmpty())
                 .map(LeaseBound::duration);
     }
@@ -53,10 +53,10 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
      * Returns a copy with a lease bound of zero for each of these new logical sets. No lock has been configured on them
      * yet, so they can have no leases.
      */
-    LeaseBounds withNewSets(List<String> uids) {
-        Map<String, LeaseBound> changed = new HashMap<>(bounds);
+    LeaseBounds withZeroBoundsFor(List<String> uids) {
+        Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         uids.forEach(uid -> changed.putIfAbsent(uid, new LeaseBound(Duration.ZERO, Optional.empty())));
-        return new LeaseBounds(changed, lastClockAdmissionAt);
+        return new LeaseBounds(changed, lastClockBasedRecoveryAt);
     }
 
     /**
@@ -65,10 +65,10 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
      * lets the set get a lower bound again later.
      */
     LeaseBounds raisedTo(Map<String, Duration> needed, Duration maxLeaseDuration) {
-        Map<String, LeaseBound> changed = new HashMap<>(bounds);
+        Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         needed.forEach((uid, duration) -> changed.computeIfPresent(
                 uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
-        return new LeaseBounds(changed, lastClockAdmissionAt);
+        return new LeaseBounds(changed, lastClockBasedRecoveryAt);
     }
 
     /**
@@ -78,8 +78,8 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
      */
     String serialize(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
-        lastClockAdmissionAt.ifPresent(at -> lines.add(CLOCK_LINE_KEY + ' ' + at));
-        new TreeMap<>(bounds)
+        lastClockBasedRecoveryAt.ifPresent(at -> lines.add(CLOCK_BASED_RECOVERY_LINE_KEY + ' ' + at));
+        new TreeMap<>(boundsBySetUid)
                 .forEach((uid, bound) -> lines.add(uid
                         + ' '
                         + bound.duration
@@ -92,14 +92,14 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
      */
     static LeaseBounds parse(String text, String header) {
         Map<String, LeaseBound> bounds = new HashMap<>();
-        Optional<Instant> lastClockAdmissionAt = Optional.empty();
+        Optional<Instant> lastClockBasedRecoveryAt = Optional.empty();
         try {
             for (String line : text.lines().skip(1).toList()) {
                 String[] words = line.split(" ", -1);
                 if (words.length < 2) {
                     return NONE;
-                } else if (words[0].equals(CLOCK_LINE_KEY)) {
-                    lastClockAdmissionAt = Optional.of(Instant.parse(words[1]));
+                } else if (words[0].equals(CLOCK_BASED_RECOVERY_LINE_KEY)) {
+                    lastClockBasedRecoveryAt = Optional.of(Instant.parse(words[1]));
                 } else {
                     Optional<Instant> until =
                             words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
@@ -109,7 +109,7 @@ record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAd
         } catch (DateTimeException _) {
             return NONE;
         }
-        LeaseBounds read = new LeaseBounds(bounds, lastClockAdmissionAt);
+        LeaseBounds read = new LeaseBounds(bounds, lastClockBasedRecoveryAt);
         return read.serialize(header).equals(text) ? read : NONE;
     }
 }

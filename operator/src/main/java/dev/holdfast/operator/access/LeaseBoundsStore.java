@@ -82,7 +82,7 @@ final class LeaseBoundsStore {
             if (lastRead == null || lastRead.startedAtNanos - calledAt <= 0) {
                 lastRead = new ReadResult(
                         System.nanoTime(),
-                        getNodesSecret(set)
+                        readNodeFilesSecret(set)
                                 .map(LeaseBoundsStore::parseIfTrusted)
                                 .orElse(LeaseBounds.NONE));
             }
@@ -101,7 +101,7 @@ final class LeaseBoundsStore {
         for (int attempt = 1; ; attempt++) {
             try {
                 long knownVersion = highestSeenVersion.get();
-                return getNodesSecret(set)
+                return readNodeFilesSecret(set)
                         .map(secret -> update(secret, knownVersion, change))
                         .orElse(LeaseBounds.NONE);
             } catch (KubernetesClientException e) {
@@ -153,7 +153,7 @@ final class LeaseBoundsStore {
         return header.lookingAt() ? Long.parseLong(header.group(1)) : 0;
     }
 
-    private Optional<Secret> getNodesSecret(RedisNodeSet set) {
+    private Optional<Secret> readNodeFilesSecret(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.ofNullable(client.secrets()
                 .inNamespace(names.namespace())

@@ -55,66 +55,66 @@ public final class NamespaceNodeSets {
      * How long a rolling update waits for a restarted Redis node to rejoin the quorum of one namespace's logical set. A
      * namespace can corrupt its own keys, and that must not block the update forever.
      */
-    private static final Duration MISSING_VOTE_TIMEOUT = Duration.ofMinutes(15);
+    private static final Duration NON_VOTING_NODE_WAIT_TIMEOUT = Duration.ofMinutes(15);
 
-    private static final Duration FIRST_INSPECTION_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration FIRST_SNAPSHOT_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final String NO_ROOM_MESSAGE =
+    private static final String ACL_SECRET_FULL_MESSAGE =
             "the cluster's Redis has no room for another namespace, because one Secret has"
                     + " the users of all namespaces; give this namespace Redis nodes of its own, then delete the lock and apply it again";
 
     private final NodeClient redisClient;
-    private final PermitReleaser yielding;
+    private final PermitReleaser permitReleaser;
     private final Quarantines quarantines;
     private final LongSupplier nanoClock;
     /** Serializes changes to the Redis users. */
-    private final ReentrantLock changeLock = new ReentrantLock();
+    private final ReentrantLock userChangeLock = new ReentrantLock();
     /**
      * Namespaces that wait for a logical set. The first thread that gets the lock creates all their sets in one batch.
      */
-    private final Set<String> pendingNamespaces = ConcurrentHashMap.newKeySet();
+    private final Set<String> namespacesAwaitingLogicalSet = ConcurrentHashMap.newKeySet();
 
     private final RedisLoadMonitor loadMonitor = new RedisLoadMonitor();
-    private final CountDownLatch firstInspection = new CountDownLatch(1);
+    private final CountDownLatch firstSnapshotLatch = new CountDownLatch(1);
     /** The state of the cluster's Redis at the last inspection. Null before the first one. */
     private volatile @Nullable RedisSnapshot latestSnapshot;
 
     private volatile boolean isNamespaceCleanupComplete = true;
 
     /** When each logical set that lacks a quorum is expected to regain it, by the set's uid. */
-    private volatile Map<String, Instant> quorumsExpectedAt = Map.of();
+    private volatile Map<String, Instant> expectedQuorumTimeBySetUid = Map.of();
 
     /** Waits for the leases of deleted namespaces to expire, keyed by the uid of the logical set. */
-    private final LeaseExpiryWait deletedNamespaceWaits;
+    private final LeaseExpiryWait deletedNamespaceLeaseWaits;
     /**
      * For each logical set's uid, since when a reachable Redis node has been excluded from that set's quorum. The
      * values are monotonic nanoseconds.
      */
-    private final Map<String, Long> voteMissingSinceNanos = new HashMap<>();
+    private final Map<String, Long> nodeNonVotingSinceNanosBySetUid = new HashMap<>();
 
     /**
      * Creates an instance that learns of the Redis nodes when their node set is first reconciled.
      *
      * @param nodes connects to the Redis nodes
-     * @param yielding lets other reconciliations run while one blocks in this class
+     * @param permitReleaser lets other reconciliations run while one blocks in this class
      * @param nanoClock monotonic, in nanoseconds
      */
     public NamespaceNodeSets(
-            NodeClient nodes, PermitReleaser yielding, Quarantines quarantines, LongSupplier nanoClock) {
+            NodeClient nodes, PermitReleaser permitReleaser, Quarantines quarantines, LongSupplier nanoClock) {
         this.quarantines = quarantines;
         this.redisClient = nodes;
-        this.yielding = yielding;
+        this.permitReleaser = permitReleaser;
         this.nanoClock = nanoClock;
-        this.deletedNamespaceWaits = new LeaseExpiryWait(nanoClock);
+        this.deletedNamespaceLeaseWaits = new LeaseExpiryWait(nanoClock);
     }
 
     /**
      * A snapshot of the cluster's Redis at one inspection.
      *
-     * @param isAdmitted whether the node set is bootstrapped, so that namespaces can have logical sets on them
+     * @param isBootstrapped whether the node set is bootstrapped, so that namespaces can have logical sets on them
      */
     private record RedisSnapshot(
-            RedisNodeSet set, boolean isAdmitted, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
+            RedisNodeSet set, boolean isBootstrapped, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
 
         Optional<NodeUser> user(String namespace) {
             String name = NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace;
@@ -131,12 +131,12 @@ public final class NamespaceNodeSets {
         /** Whether the namespace has a Redis user with a password, and a credentials Secret for that user. */
         boolean isProvisioned(String namespace) {
             return user(namespace)
-                    .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasOwnCredentials(set, user))
+                    .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasMatchingCredentialsSecret(set, user))
                     .isPresent();
         }
 
         /** Returns the names of the namespaces, by the uids of their logical sets. */
-        Map<String, String> namespacesByUid() {
+        Map<String, String> namespacesBySetUid() {
             Map<String, String> namespaces = new HashMap<>();
             files.users()
                     .forEach(user ->
@@ -154,16 +154,16 @@ public final class NamespaceNodeSets {
     }
 
     /** Returns the Redis nodes for a namespace's locks, and creates its logical set if there is none. Idempotent. */
-    public NodeSetResolution getOrCreateNodes(String namespace) {
-        RedisSnapshot redisSnapshot = awaitFirstInspection();
-        if (redisSnapshot == null || !redisSnapshot.isAdmitted) {
+    public NodeSetResolution getOrCreateLogicalSet(String namespace) {
+        RedisSnapshot redisSnapshot = awaitFirstSnapshot();
+        if (redisSnapshot == null || !redisSnapshot.isBootstrapped) {
             return new Waiting("NodeSetStarting", "the cluster's Redis is starting");
         }
         if (!redisSnapshot.isProvisioned(namespace) && redisSnapshot.hasRoomFor(namespace)) {
             redisSnapshot = createLogicalSet(namespace);
         }
         if (!redisSnapshot.hasRoomFor(namespace)) {
-            return new Waiting("ObjectRefused", NO_ROOM_MESSAGE);
+            return new Waiting("ObjectRefused", ACL_SECRET_FULL_MESSAGE);
         }
         Optional<NodeUser> user = redisSnapshot.user(namespace);
         if (user.isEmpty()) {
@@ -176,8 +176,8 @@ public final class NamespaceNodeSets {
         }
         String uid = user.get().uid();
         NodeSetResolution.Ready ready = NodeSetResolution.ready(
-                        redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
-                .withQuorumExpectedAt(quorumsExpectedAt.get(uid));
+                        redisSnapshot.set, uid, true, redisSnapshot.votes.countVotingNodes(uid))
+                .withQuorumExpectedAt(expectedQuorumTimeBySetUid.get(uid));
         return loadMonitor.shortage().map(it -> it.applyTo(ready, namespace)).orElse(ready);
     }
 
@@ -192,9 +192,9 @@ public final class NamespaceNodeSets {
     public void ensureLeaseBoundCovers(String uid, List<Secret> configurations) {
         RedisNodeSet set = Objects.requireNonNull(latestSnapshot).set;
         PublishedLockFiles files = new PublishedLockFiles(configurations);
-        if (quarantines.isBoundTooLow(set, uid, files)) {
-            withChangeLock(() -> {
-                quarantines.raiseBound(set, uid, files);
+        if (quarantines.isLeaseBoundTooLow(set, uid, files)) {
+            withUserChangeLock(() -> {
+                quarantines.raiseLeaseBound(set, uid, files);
                 return files;
             });
         }
@@ -204,11 +204,11 @@ public final class NamespaceNodeSets {
      * Returns the latest snapshot, and waits for the first one after the operator has started. Otherwise each lock
      * would briefly report that it is not ready. Null if that wait times out.
      */
-    private @Nullable RedisSnapshot awaitFirstInspection() {
+    private @Nullable RedisSnapshot awaitFirstSnapshot() {
         if (latestSnapshot == null) {
-            yielding.withoutPermit(() -> {
+            permitReleaser.withoutPermit(() -> {
                 try {
-                    return firstInspection.await(FIRST_INSPECTION_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+                    return firstSnapshotLatch.await(FIRST_SNAPSHOT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 } catch (InterruptedException _) {
                     Thread.currentThread().interrupt();
                     return false;
@@ -219,19 +219,19 @@ public final class NamespaceNodeSets {
     }
 
     private RedisSnapshot createLogicalSet(String namespace) {
-        pendingNamespaces.add(namespace);
-        return withChangeLock(() -> {
+        namespacesAwaitingLogicalSet.add(namespace);
+        return withUserChangeLock(() -> {
             RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-            if (!pendingNamespaces.contains(namespace)) {
+            if (!namespacesAwaitingLogicalSet.contains(namespace)) {
                 return redisSnapshot; // Another thread has created it.
             }
-            List<String> all = List.copyOf(pendingNamespaces);
-            List<NodeUser> fresh = admitNewLogicalSets(redisSnapshot, all);
-            quarantines.initializeBounds(
+            List<String> all = List.copyOf(namespacesAwaitingLogicalSet);
+            List<NodeUser> fresh = bootstrapNewLogicalSets(redisSnapshot, all);
+            quarantines.initializeLeaseBounds(
                     redisSnapshot.set, fresh.stream().map(NodeUser::uid).toList());
             RedisSnapshot created =
                     reconcileUsers(redisSnapshot.set, redisSnapshot.secrets, users -> withNewUsersAdded(users, fresh));
-            pendingNamespaces.removeAll(all);
+            namespacesAwaitingLogicalSet.removeAll(all);
             return created;
         });
     }
@@ -251,15 +251,15 @@ public final class NamespaceNodeSets {
      * while it waits for the lock. Otherwise waiting threads could use up all permits, and deadlock with the lock's
      * holder, which needs one after each call to Redis.
      */
-    private <T> T withChangeLock(Supplier<T> change) {
-        yielding.withoutPermit(() -> {
-            changeLock.lock();
-            return changeLock;
+    private <T> T withUserChangeLock(Supplier<T> change) {
+        permitReleaser.withoutPermit(() -> {
+            userChangeLock.lock();
+            return userChangeLock;
         });
         try {
             return change.get();
         } finally {
-            changeLock.unlock();
+            userChangeLock.unlock();
         }
     }
 
@@ -268,7 +268,7 @@ public final class NamespaceNodeSets {
      * nodes join the quorum of a new set at once, without a quarantine. The caller stores the set's uid only
      * afterwards, so if the operator exits in between, that uid is never used.
      */
-    private List<NodeUser> admitNewLogicalSets(RedisSnapshot redisSnapshot, List<String> namespaces) {
+    private List<NodeUser> bootstrapNewLogicalSets(RedisSnapshot redisSnapshot, List<String> namespaces) {
         List<String> without = namespaces.stream()
                 .filter(namespace -> redisSnapshot.user(namespace).isEmpty())
                 .toList();
@@ -287,21 +287,21 @@ public final class NamespaceNodeSets {
 
     /** Reconciles the Redis users and the lease bounds of all namespaces. */
     NodeFiles reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets) {
-        return withChangeLock(() -> {
+        return withUserChangeLock(() -> {
             RedisSnapshot redisSnapshot =
                     reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
-            if (redisSnapshot.isAdmitted) {
-                quarantines.syncBoundsVersion(
-                        version -> callAllNodes(it -> it.raiseVersion(version)), redisSnapshot.votes.doAllRespond());
+            if (redisSnapshot.isBootstrapped) {
+                quarantines.syncLeaseBoundsVersionWithRedis(
+                        version -> callAllNodes(it -> it.raiseVersion(version)), redisSnapshot.votes.areAllNodesReachable());
             }
-            quarantines.reconcileBounds(set, redisSnapshot.namespacesByUid(), secrets.cachedSecrets());
+            quarantines.reconcileLeaseBounds(set, redisSnapshot.namespacesBySetUid(), secrets.cachedSecrets());
             return redisSnapshot.files;
         });
     }
 
     private RedisSnapshot reconcileUsers(
             RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
-        assert changeLock.isHeldByCurrentThread();
+        assert userChangeLock.isHeldByCurrentThread();
         NodeFiles files = secrets.reconcileUsers(
                 set,
                 record -> record.withUsersAndFunctions(
@@ -310,14 +310,14 @@ public final class NamespaceNodeSets {
         RedisSnapshot before = latestSnapshot;
         // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the
         // same set.
-        boolean isAdmitted = NodeBootstrap.isBootstrapped(set)
+        boolean isBootstrapped = NodeBootstrap.isBootstrapped(set)
                 || (before != null
-                        && before.isAdmitted
+                        && before.isBootstrapped
                         && before.set
                                 .getMetadata()
                                 .getUid()
                                 .equals(set.getMetadata().getUid()));
-        return refreshVotes(new RedisSnapshot(set, isAdmitted, secrets, files, NamespaceVotes.UNKNOWN));
+        return refreshVotes(new RedisSnapshot(set, isBootstrapped, secrets, files, NamespaceVotes.UNKNOWN));
     }
 
     /**
@@ -343,7 +343,7 @@ public final class NamespaceNodeSets {
             if (state == NamespaceState.DELETED) {
                 advanceUserRemoval(set, secrets, user).ifPresent(staying::add);
             } else {
-                deletedNamespaceWaits.remove(user.uid());
+                deletedNamespaceLeaseWaits.remove(user.uid());
                 staying.add(user);
             }
         }
@@ -356,23 +356,23 @@ public final class NamespaceNodeSets {
      * leases to expire. Returns the user to keep, or empty once it is fully removed.
      */
     private Optional<NodeUser> advanceUserRemoval(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
-        assert changeLock.isHeldByCurrentThread();
+        assert userChangeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersSynced(set)) {
-            deletedNamespaceWaits.remove(user.uid()); // Restart the wait: most nodes may still accept the old password.
+            deletedNamespaceLeaseWaits.remove(user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
         }
-        if (!deletedNamespaceWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
+        if (!deletedNamespaceLeaseWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
             return Optional.of(user);
         }
         if (mayLogIn) {
-            deletedNamespaceWaits.remove(user.uid()); // The second wait starts once the nodes reject the password.
+            deletedNamespaceLeaseWaits.remove(user.uid()); // The second wait starts once the nodes reject the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
         if (!deleteKeys(user)) {
             return Optional.of(user);
         }
-        deletedNamespaceWaits.remove(user.uid());
+        deletedNamespaceLeaseWaits.remove(user.uid());
         return Optional.empty();
     }
 
@@ -393,10 +393,10 @@ public final class NamespaceNodeSets {
     }
 
     private RedisSnapshot refreshVotes(RedisSnapshot redisSnapshot) {
-        assert changeLock.isHeldByCurrentThread();
+        assert userChangeLock.isHeldByCurrentThread();
         List<String> uids = redisSnapshot.usableSetUids();
         NamespaceVotes votes =
-                uids.isEmpty() || !redisSnapshot.isAdmitted
+                uids.isEmpty() || !redisSnapshot.isBootstrapped
                         ? NamespaceVotes.UNKNOWN
                         : new NamespaceVotes(redisClient
                                 .withAdminAccess(
@@ -407,9 +407,9 @@ public final class NamespaceNodeSets {
                                         : Optional.<Set<String>>empty())
                                 .toList());
         RedisSnapshot seen = new RedisSnapshot(
-                redisSnapshot.set, redisSnapshot.isAdmitted, redisSnapshot.secrets, redisSnapshot.files, votes);
+                redisSnapshot.set, redisSnapshot.isBootstrapped, redisSnapshot.secrets, redisSnapshot.files, votes);
         latestSnapshot = seen;
-        firstInspection.countDown();
+        firstSnapshotLatch.countDown();
         return seen;
     }
 
@@ -422,41 +422,41 @@ public final class NamespaceNodeSets {
      *     that namespace is new or has removed the vote itself, which must not affect other namespaces
      */
     List<Node> refreshVotes(List<Node> seen, Set<String> ready) {
-        return withChangeLock(() -> {
+        return withUserChangeLock(() -> {
             RedisSnapshot known = Objects.requireNonNull(latestSnapshot);
             RedisSnapshot redisSnapshot =
                     refreshVotes(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
-            Set<String> missing = redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
+            Set<String> missing = redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.usableSetUids());
             long now = nanoClock.getAsLong();
-            voteMissingSinceNanos.keySet().retainAll(missing);
-            missing.forEach(uid -> voteMissingSinceNanos.putIfAbsent(uid, now));
+            nodeNonVotingSinceNanosBySetUid.keySet().retainAll(missing);
+            missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
             awaited.removeIf(
-                    uid -> now - voteMissingSinceNanos.getOrDefault(uid, now) >= MISSING_VOTE_TIMEOUT.toNanos());
-            return redisSnapshot.votes.applyToNodes(seen, node -> ready.contains(node) ? Set.of() : awaited);
+                    uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now) >= NON_VOTING_NODE_WAIT_TIMEOUT.toNanos());
+            return redisSnapshot.votes.adjustNodeStates(seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }
 
     /** Returns the uids of the namespaces' logical sets whose quorum excludes at least one reachable Redis node. */
-    Set<String> setsWithMissingVotes() {
+    Set<String> setUidsWithNonVotingNodes() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        return redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
+        return redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.usableSetUids());
     }
 
     /**
      * Returns a lookup of the policy that decides whether a Redis node may leave quarantine early. Its argument is the
      * uid of a namespace's logical set, or of the node set itself.
      */
-    Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+    Function<String, Optional<EarlyAdmission>> earlyQuarantineEndPolicies() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        Map<String, String> namespaces = redisSnapshot.namespacesByUid();
+        Map<String, String> namespaces = redisSnapshot.namespacesBySetUid();
         SharedNodes shared =
                 redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
-        return uid -> Optional.of(quarantines.earlyAdmissionFor(redisSnapshot.set, uid, namespaces, shared));
+        return uid -> Optional.of(quarantines.earlyQuarantineEndPolicyFor(redisSnapshot.set, uid, namespaces, shared));
     }
 
-    void expectQuorums(Map<String, Instant> byUid) {
-        quorumsExpectedAt = Map.copyOf(byUid);
+    void recordExpectedQuorumTimes(Map<String, Instant> byUid) {
+        expectedQuorumTimeBySetUid = Map.copyOf(byUid);
     }
 
     /**
@@ -473,7 +473,7 @@ public final class NamespaceNodeSets {
      * Starts or updates the load monitoring of the Redis nodes. Returns their current shortage of memory or
      * connections, if any, and runs {@code onChange} whenever that changes.
      */
-    Optional<CapacityCondition> watchLoad(Runnable onChange) {
+    Optional<CapacityCondition> monitorLoadAndGetShortage(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         SharedNodes shared =
                 redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());

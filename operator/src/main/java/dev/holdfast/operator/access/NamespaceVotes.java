@@ -14,28 +14,28 @@ import java.util.stream.IntStream;
  * For each node of the cluster's Redis, the namespaces' logical node sets on which it votes, that is, counts toward the
  * quorum.
  *
- * @param setUidsByNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The
+ * @param votingSetUidsByNodeIndex for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The
  *     list is empty before the node set is bootstrapped
  */
-record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
+record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
 
     static final NamespaceVotes UNKNOWN = new NamespaceVotes(List.of());
 
     /** Returns how many Redis nodes vote on the logical set with this uid. */
-    int countVotes(String uid) {
-        return (int) setUidsByNode.stream()
+    int countVotingNodes(String uid) {
+        return (int) votingSetUidsByNodeIndex.stream()
                 .filter(sets -> sets.filter(all -> all.contains(uid)).isPresent())
                 .count();
     }
 
-    boolean doAllRespond() {
-        return !setUidsByNode.isEmpty() && setUidsByNode.stream().allMatch(Optional::isPresent);
+    boolean areAllNodesReachable() {
+        return !votingSetUidsByNodeIndex.isEmpty() && votingSetUidsByNodeIndex.stream().allMatch(Optional::isPresent);
     }
 
     /** Returns those of these logical sets whose quorum excludes at least one reachable Redis node. */
-    Set<String> setsWithMissingVotes(Collection<String> uids) {
+    Set<String> setUidsWithNonVotingNodes(Collection<String> uids) {
         return uids.stream()
-                .filter(uid -> setUidsByNode.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
+                .filter(uid -> votingSetUidsByNodeIndex.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
                 .collect(Collectors.toSet());
     }
 
@@ -46,18 +46,18 @@ record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
      * @param seen the states of the nodes on the cluster's own set
      * @param awaited returns the logical sets that a node must vote on, by the node's name
      */
-    List<Node> applyToNodes(List<Node> seen, Function<String, Set<String>> awaited) {
-        return setUidsByNode.isEmpty()
+    List<Node> adjustNodeStates(List<Node> seen, Function<String, Set<String>> awaited) {
+        return votingSetUidsByNodeIndex.isEmpty()
                 ? seen
                 : IntStream.range(0, seen.size())
-                        .mapToObj(slot -> applyToNode(
+                        .mapToObj(slot -> adjustNodeState(
                                 seen.get(slot),
-                                setUidsByNode.get(slot),
+                                votingSetUidsByNodeIndex.get(slot),
                                 awaited.apply(seen.get(slot).name())))
                         .toList();
     }
 
-    private static Node applyToNode(Node node, Optional<Set<String>> voting, Set<String> awaited) {
+    private static Node adjustNodeState(Node node, Optional<Set<String>> voting, Set<String> awaited) {
         if (node.state() != State.Voting) {
             return node;
         }

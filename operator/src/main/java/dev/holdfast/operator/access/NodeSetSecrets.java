@@ -50,12 +50,12 @@ final class NodeSetSecrets {
 
     private static final Logger log = LoggerFactory.getLogger(NodeSetSecrets.class);
 
-    private final Supplier<Stream<RedisNodeSet>> sets;
+    private final Supplier<Stream<RedisNodeSet>> allNodeSets;
     private final SecretStore store;
     private final NodeClient redisClient;
     private final EventRecorder events;
     private final Clock wallClock;
-    private final Duration propagationTimeout;
+    private final Duration secretPropagationTimeout;
     /** The files that were last written to the Secret of each node set's Redis nodes, by the set's uid. */
     private final Map<String, NodeFiles> lastFilesBySetUid = new ConcurrentHashMap<>();
     /** The uids of the sets in which a majority of Redis nodes has not yet accepted the latest users. */
@@ -64,13 +64,13 @@ final class NodeSetSecrets {
      * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid.
      * Without this, a namespace that rejects its Secret would get a new password in every reconciliation.
      */
-    private final Map<String, Map<String, String>> undeliveredPasswords = new ConcurrentHashMap<>();
+    private final Map<String, Map<String, String>> unwrittenPasswordsBySetAndUser = new ConcurrentHashMap<>();
 
     /**
      * Creates an instance without any cached state.
      *
      * @param sets supplies all existing node sets
-     * @param propagationTimeout how long kubelets may take to propagate a changed Secret to pods
+     * @param secretPropagationTimeout how long kubelets may take to propagate a changed Secret to pods
      */
     NodeSetSecrets(
             Supplier<Stream<RedisNodeSet>> sets,
@@ -78,13 +78,13 @@ final class NodeSetSecrets {
             NodeClient nodes,
             EventRecorder events,
             Clock wallClock,
-            Duration propagationTimeout) {
-        this.sets = sets;
+            Duration secretPropagationTimeout) {
+        this.allNodeSets = sets;
         this.store = store;
         this.redisClient = nodes;
         this.events = events;
         this.wallClock = wallClock;
-        this.propagationTimeout = propagationTimeout;
+        this.secretPropagationTimeout = secretPropagationTimeout;
     }
 
     /**
@@ -98,29 +98,29 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
         // remove that user.
-        Optional<Secret> record = store.readManaged(names.namespace(), names.nodeFilesSecretName());
+        Optional<Secret> nodeFilesSecret = store.readManaged(names.namespace(), names.nodeFilesSecretName());
         Optional<Secret> backup = store.find(names.namespace(), names.backupSecretName());
-        Optional<Secret> own = record.filter(it -> belongsToSet(set, it));
+        Optional<Secret> own = nodeFilesSecret.filter(it -> belongsToSet(set, it));
         Optional<Secret> intact = own.filter(NodeFiles::hasRequiredKeys)
                 .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
                         && belongsToSet(set, it)
                         && !lastFilesBySetUid.containsKey(set.getMetadata().getUid())))
                 .or(() -> own);
-        boolean isCopy = record.isPresent()
+        boolean isCopy = nodeFilesSecret.isPresent()
                 && intact.isEmpty()
                 && !lastFilesBySetUid.containsKey(set.getMetadata().getUid());
         NodeFiles stored = storedOrLastKnownFiles(set, intact);
         NodeFiles wanted = change.apply(stored);
         List<SidecarPassword> before = wanted.users().stream()
                 .map(user -> readSidecarPassword(names, user))
-                .map(login -> hasInheritedPassword(set, login, isCopy) ? login.withoutPassword() : login)
+                .map(sidecarPassword -> mayHavePasswordOfOtherSet(set, sidecarPassword, isCopy) ? sidecarPassword.withoutPassword() : sidecarPassword)
                 .toList();
         String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
-                .map(login -> isNamespaceUnavailable(login)
-                        ? login
-                        : withUndeliveredPassword(set, login, now).advanceRotation(request, now, propagationTimeout))
+                .map(sidecarPassword -> isNamespaceUnavailable(sidecarPassword)
+                        ? sidecarPassword
+                        : withUnwrittenPassword(set, sidecarPassword, now).advanceRotation(request, now, secretPropagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
                 wanted.operatorPassword(),
@@ -132,13 +132,13 @@ final class NodeSetSecrets {
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
-        undeliveredPasswords.put(
+        unwrittenPasswordsBySetAndUser.put(
                 uid,
                 after.stream()
-                        .filter(login -> login.secret().isEmpty() || login.differsFromSecret())
-                        .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
+                        .filter(sidecarPassword -> sidecarPassword.secret().isEmpty() || sidecarPassword.differsFromSecret())
+                        .collect(Collectors.toMap(sidecarPassword -> sidecarPassword.user().uid(), SidecarPassword::password)));
         setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
-        store.write(record, LeaseBoundsStore.carryOverBounds(record, withOwner(set, files.toSecret(set))));
+        store.write(nodeFilesSecret, LeaseBoundsStore.carryOverBounds(nodeFilesSecret, withOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
@@ -156,24 +156,24 @@ final class NodeSetSecrets {
                                                 .endMetadata()
                                                 .build())));
         // Evict the state of deleted sets, because users can create and delete sets without limit.
-        Set<String> present = sets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
+        Set<String> present = allNodeSets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
         lastFilesBySetUid.keySet().retainAll(present);
         setsWithUnsyncedUsers.retainAll(present);
-        undeliveredPasswords.keySet().retainAll(present);
+        unwrittenPasswordsBySetAndUser.keySet().retainAll(present);
         boolean isMajorityConfigured = configureRedisNodes(set, files);
         if (isMajorityConfigured) {
             setsWithUnsyncedUsers.remove(uid);
         }
         for (int i = 0; i < after.size(); i++) {
-            SidecarPassword login = after.get(i);
+            SidecarPassword sidecarPassword = after.get(i);
             // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
             // it has no sidecars yet.
-            if (!login.password().isEmpty()
-                    && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
-                String where = namespaceOf(login.user())
+            if (!sidecarPassword.password().isEmpty()
+                    && (isMajorityConfigured || !sidecarPassword.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
+                String where = namespaceOf(sidecarPassword.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
-                errors.applyOptional("Secret" + where, () -> writeCredentialsSecret(set, login, files));
+                errors.applyOptional("Secret" + where, () -> writeCredentialsSecret(set, sidecarPassword, files));
             }
         }
         recordRotationEvents(set, request, before, after);
@@ -185,14 +185,14 @@ final class NodeSetSecrets {
      * same name, or was restored from a backup together with its set. A restored copy must not share the passwords of
      * its original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
      */
-    private static boolean belongsToSet(RedisNodeSet set, Secret record) {
+    private static boolean belongsToSet(RedisNodeSet set, Secret nodeFilesSecret) {
         // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the
         // new owner.
-        boolean hasUserOfAnother = NodeFiles.read(Optional.of(record)).users().stream()
+        boolean hasUserOfAnother = NodeFiles.read(Optional.of(nodeFilesSecret)).users().stream()
                 .anyMatch(user -> namespaceOf(user).isEmpty()
                         && !user.uid().isEmpty()
                         && !user.uid().equals(set.getMetadata().getUid()));
-        return NodeDependentResources.ownsSecret(set, record) && !hasUserOfAnother;
+        return NodeDependentResources.ownsSecret(set, nodeFilesSecret) && !hasUserOfAnother;
     }
 
     /**
@@ -201,10 +201,10 @@ final class NodeSetSecrets {
      * copied or the set does not own this one. A set that has merely lost its nodes' Secret keeps the sidecars'
      * password.
      */
-    private static boolean hasInheritedPassword(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
-        return login.user().passwordHashes().isEmpty()
+    private static boolean mayHavePasswordOfOtherSet(RedisNodeSet set, SidecarPassword sidecarPassword, boolean isCopy) {
+        return sidecarPassword.user().passwordHashes().isEmpty()
                 && (isCopy
-                        || login.secret()
+                        || sidecarPassword.secret()
                                 .filter(it -> it.hasOwnerReferenceFor(set))
                                 .isEmpty());
     }
@@ -220,11 +220,11 @@ final class NodeSetSecrets {
     }
 
     /** Returns the content of the nodes' Secret, or its last known content if that Secret was deleted or emptied. */
-    private NodeFiles storedOrLastKnownFiles(RedisNodeSet set, Optional<Secret> record) {
-        NodeFiles read = NodeFiles.read(record);
+    private NodeFiles storedOrLastKnownFiles(RedisNodeSet set, Optional<Secret> nodeFilesSecret) {
+        NodeFiles read = NodeFiles.read(nodeFilesSecret);
         NodeFiles before = lastFilesBySetUid.getOrDefault(set.getMetadata().getUid(), read);
         boolean isLost =
-                record.isEmpty() || (read.users().isEmpty() && !before.users().isEmpty());
+                nodeFilesSecret.isEmpty() || (read.users().isEmpty() && !before.users().isEmpty());
         return isLost ? before : read;
     }
 
@@ -261,14 +261,14 @@ final class NodeSetSecrets {
      * If an earlier reconciliation generated a password but could not write it to the Secret, returns a copy with that
      * password. No pod can have it yet, so the wait for it to reach the pods starts now.
      */
-    private SidecarPassword withUndeliveredPassword(RedisNodeSet set, SidecarPassword login, Instant now) {
-        String password = undeliveredPasswords
+    private SidecarPassword withUnwrittenPassword(RedisNodeSet set, SidecarPassword sidecarPassword, Instant now) {
+        String password = unwrittenPasswordsBySetAndUser
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
-                .getOrDefault(login.user().uid(), "");
-        return password.isEmpty() || password.equals(login.password())
-                ? login
+                .getOrDefault(sidecarPassword.user().uid(), "");
+        return password.isEmpty() || password.equals(sidecarPassword.password())
+                ? sidecarPassword
                 : new SidecarPassword(
-                        login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
+                        sidecarPassword.user(), sidecarPassword.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
     }
 
     private Optional<Secret> findCredentialsSecret(NodeSetNames names, NodeUser user) {
@@ -281,16 +281,16 @@ final class NodeSetSecrets {
      * Whether the user's Secret is missing and cannot be created, because its namespace is terminating, deleted or no
      * longer watched.
      */
-    private boolean isNamespaceUnavailable(SidecarPassword login) {
-        return login.secret().isEmpty()
-                && namespaceOf(login.user())
+    private boolean isNamespaceUnavailable(SidecarPassword sidecarPassword) {
+        return sidecarPassword.secret().isEmpty()
+                && namespaceOf(sidecarPassword.user())
                         .filter(name -> store.namespaceState(name) != NamespaceState.ACTIVE)
                         .isPresent();
     }
 
     /** Returns the state of the namespace that a user on the cluster's Redis belongs to. */
     NamespaceState namespaceState(RedisNodeSet set, NodeUser user) {
-        return hasCredentials(set, user)
+        return hasCredentialsSecret(set, user)
                 ? NamespaceState.ACTIVE
                 : store.namespaceState(namespaceOf(user).orElseThrow());
     }
@@ -300,38 +300,38 @@ final class NodeSetSecrets {
      * sidecars have a new one. Ignores passwords that are in no Secret, because a namespace may reject its Secret
      * forever.
      */
-    boolean isPasswordChanging(RedisNodeSet set, NodeFiles files) {
+    boolean isRotatingPassword(RedisNodeSet set, NodeFiles files) {
         return files.users().stream()
                 .filter(user -> user.passwordHashes().size() > 1)
                 .map(user -> readSidecarPassword(NodeSetNames.of(set), user))
-                .anyMatch(login -> login.user().passwordHashes().getLast().equals(NodeUser.hash(login.password())));
+                .anyMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().getLast().equals(NodeUser.hash(sidecarPassword.password())));
     }
 
     /** Whether the credentials Secret for this user's sidecars exists. */
-    boolean hasCredentials(RedisNodeSet set, NodeUser user) {
+    boolean hasCredentialsSecret(RedisNodeSet set, NodeUser user) {
         return findCredentialsSecret(NodeSetNames.of(set), user).isPresent();
     }
 
     /** Whether the user's credentials Secret exists, and is not a copy of another namespace's Secret. */
-    boolean hasOwnCredentials(RedisNodeSet set, NodeUser user) {
+    boolean hasMatchingCredentialsSecret(RedisNodeSet set, NodeUser user) {
         return findCredentialsSecret(NodeSetNames.of(set), user)
                 .map(secret -> SecretStore.decodedValue(secret, SidecarFiles.USERNAME))
                 .filter(name -> name.equals(user.name()) || !name.startsWith(NAMESPACE_USER_PREFIX))
                 .isPresent();
     }
 
-    private void writeCredentialsSecret(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
+    private void writeCredentialsSecret(RedisNodeSet set, SidecarPassword sidecarPassword, NodeFiles files) {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::caBundle).orElse("");
-        Secret wanted = namespaceOf(login.user())
+        Secret wanted = namespaceOf(sidecarPassword.user())
                 .map(namespace -> withoutInstanceLabel(
-                        login.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
+                        sidecarPassword.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
                 .orElseGet(() -> withOwner(
                         set,
-                        login.desiredSecret(
+                        sidecarPassword.desiredSecret(
                                 names.setName(), names.namespace(), names.credentialsSecretName(), authorities)));
         try {
-            store.write(login.secret(), wanted);
+            store.write(sidecarPassword.secret(), wanted);
         } catch (SecretConflictException _) {
             // Ignore the conflict. A namespace that keeps changing its Secret must not block the others.
         }
@@ -359,20 +359,20 @@ final class NodeSetSecrets {
     }
 
     /** Returns the CA bundles, as PEM, that sidecars may currently trust. */
-    private List<String> trustedCaBundles(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
+    private List<String> trustedCaBundles(RedisNodeSet set, Optional<Secret> nodeFilesSecret, List<SidecarPassword> sidecarPasswords) {
         // Ignore the per-namespace Secrets of the cluster's Redis, because anyone who can edit one could add their own
         // CA.
-        Stream<Secret> sidecarSecrets = logins.stream()
-                .filter(login ->
-                        namespaceOf(login.user()).isEmpty() && !login.password().isEmpty())
-                .flatMap(login -> login.secret().stream());
+        Stream<Secret> sidecarSecrets = sidecarPasswords.stream()
+                .filter(sidecarPassword ->
+                        namespaceOf(sidecarPassword.user()).isEmpty() && !sidecarPassword.password().isEmpty())
+                .flatMap(sidecarPassword -> sidecarPassword.secret().stream());
         return Stream.concat(
                         Optional.ofNullable(
                                 lastFilesBySetUid.get(set.getMetadata().getUid()))
                                 .flatMap(NodeFiles::tls)
                                 .map(Tls::caBundle)
                                 .stream(),
-                        Stream.concat(record.stream(), sidecarSecrets)
+                        Stream.concat(nodeFilesSecret.stream(), sidecarSecrets)
                                 .map(known -> SecretStore.decodedValue(known, NodeFiles.CA_FILE)))
                 .distinct()
                 .toList();
@@ -382,8 +382,8 @@ final class NodeSetSecrets {
             RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
         String deduplicationKey = Integer.toHexString(request.hashCode());
         boolean isRotationRequested = before.stream()
-                .anyMatch(login ->
-                        !login.password().isEmpty() && !login.rotationRequest().equals(request));
+                .anyMatch(sidecarPassword ->
+                        !sidecarPassword.password().isEmpty() && !sidecarPassword.rotationRequestId().equals(request));
         if (isRotationRequested && !request.isEmpty()) {
             events.normal(
                     set,
@@ -392,10 +392,10 @@ final class NodeSetSecrets {
                     "the Redis nodes accept new passwords, and sidecars get them in their Secret");
         }
         boolean isRotationComplete =
-                after.stream().allMatch(login -> login.user().passwordHashes().size() == 1);
+                after.stream().allMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().size() == 1);
         if (isRotationComplete
                 && before.stream()
-                        .anyMatch(login -> login.user().passwordHashes().size() > 1)) {
+                        .anyMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().size() > 1)) {
             events.normal(set, "PasswordChanged", deduplicationKey, "the Redis nodes accept the new passwords only");
         }
     }

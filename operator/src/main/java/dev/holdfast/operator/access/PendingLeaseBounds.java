@@ -33,19 +33,19 @@ final class PendingLeaseBounds {
     private final KubernetesClient client;
     private final Quarantines.ActivePods pods;
     private final Clock wallClock;
-    private final Duration propagationTimeout;
-    private final LeaseExpiryWait olderPodLeaseWaits;
+    private final Duration secretPropagationTimeout;
+    private final LeaseExpiryWait leaseExpiryWaitsForOlderPods;
 
     /**
-     * @param propagationTimeout how long kubelets may take to propagate a changed Secret to pods
+     * @param secretPropagationTimeout how long kubelets may take to propagate a changed Secret to pods
      */
     PendingLeaseBounds(
-            KubernetesClient client, Quarantines.ActivePods pods, Clock wallClock, Duration propagationTimeout) {
+            KubernetesClient client, Quarantines.ActivePods pods, Clock wallClock, Duration secretPropagationTimeout) {
         this.client = client;
         this.pods = pods;
-        this.olderPodLeaseWaits = new LeaseExpiryWait(System::nanoTime, pods::cacheOutageCount);
+        this.leaseExpiryWaitsForOlderPods = new LeaseExpiryWait(System::nanoTime, pods::cacheOutageCount);
         this.wallClock = wallClock;
-        this.propagationTimeout = propagationTimeout;
+        this.secretPropagationTimeout = secretPropagationTimeout;
     }
 
     /**
@@ -55,7 +55,7 @@ final class PendingLeaseBounds {
      *
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    LeaseBounds advance(
+    LeaseBounds computeNextBounds(
             LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration maxLeaseDuration) {
         Map<String, List<Secret>> secrets = cached.stream()
                 .collect(Collectors.groupingBy(secret -> secret.getMetadata().getNamespace()));
@@ -63,7 +63,7 @@ final class PendingLeaseBounds {
                 .collect(Collectors.groupingBy(pod -> pod.getMetadata().getNamespace()));
         Map<String, LeaseBound> after = new HashMap<>();
         namespaces.forEach((uid, namespace) -> {
-            LeaseBound bound = before.bounds()
+            LeaseBound bound = before.boundsBySetUid()
                     .getOrDefault(uid, newPendingBound())
                     .atLeast(new PublishedLockFiles(secrets.getOrDefault(namespace, List.of()))
                             .requiredQuarantine(uid, maxLeaseDuration));
@@ -77,21 +77,21 @@ final class PendingLeaseBounds {
                 after.put(uid, bound);
             }
         });
-        return new LeaseBounds(after, before.lastClockAdmissionAt());
+        return new LeaseBounds(after, before.lastClockBasedRecoveryAt());
     }
 
     private LeaseBound newPendingBound() {
         Instant until =
-                wallClock.instant().plus(propagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
+                wallClock.instant().plus(secretPropagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
         return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 
     private boolean haveOlderLeasesExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
         if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
-            olderPodLeaseWaits.reset(uid);
+            leaseExpiryWaitsForOlderPods.reset(uid);
             return false;
         }
-        return olderPodLeaseWaits.hasElapsed(uid, maxLeaseDuration);
+        return leaseExpiryWaitsForOlderPods.hasElapsed(uid, maxLeaseDuration);
     }
 
     /**
@@ -100,7 +100,7 @@ final class PendingLeaseBounds {
      */
     private LeaseBound confirmPendingBound(
             String namespace, String uid, LeaseBound pending, Duration maxLeaseDuration) {
-        olderPodLeaseWaits.remove(uid);
+        leaseExpiryWaitsForOlderPods.remove(uid);
         try {
             if (hasPodCreatedBefore(
                     pods.listFromApiServer(namespace), pending.pendingUntil().orElseThrow())) {

@@ -46,21 +46,21 @@ public final class Quarantines {
     private final KubernetesClient client;
     private final Clock wallClock;
     private final boolean trustsWallClocks;
-    private final LeaseBoundsStore store;
-    private final PendingLeaseBounds pendingBounds;
-    private final WallClockAdmission clockAdmission;
+    private final LeaseBoundsStore leaseBoundsStore;
+    private final PendingLeaseBounds pendingLeaseBounds;
+    private final WallClockRecoveryPolicy wallClockRecoveryPolicy;
 
     /**
      * Limits concurrent reads of lease bounds. After a Redis restart, the bounds of all namespaces are read at once,
      * which must not starve the operator's other requests.
      */
-    private final Semaphore readPermits = new Semaphore(4);
+    private final Semaphore leaseBoundReadPermits = new Semaphore(4);
 
     /** Lease bounds that must be raised, by set uid. The first thread that writes raises all of them in one batch. */
-    private final Map<String, Duration> queuedRaises = new ConcurrentHashMap<>();
+    private final Map<String, Duration> queuedBoundIncreasesBySetUid = new ConcurrentHashMap<>();
 
-    private volatile LeaseBounds lastKnownBounds = LeaseBounds.NONE;
-    private volatile boolean hasSyncedVersion;
+    private volatile LeaseBounds lastKnownLeaseBounds = LeaseBounds.NONE;
+    private volatile boolean hasSyncedBoundsVersion;
 
     /** Provides the pods with a sidecar that have not terminated. */
     public interface ActivePods {
@@ -77,68 +77,68 @@ public final class Quarantines {
         this.client = client;
         this.wallClock = wallClock;
         this.trustsWallClocks = settings.trustsWallClocks();
-        this.store = new LeaseBoundsStore(client);
-        this.pendingBounds = new PendingLeaseBounds(client, pods, wallClock, settings.secretPropagationTimeout());
-        this.clockAdmission = new WallClockAdmission(store, wallClock, System::nanoTime);
+        this.leaseBoundsStore = new LeaseBoundsStore(client);
+        this.pendingLeaseBounds = new PendingLeaseBounds(client, pods, wallClock, settings.secretPropagationTimeout());
+        this.wallClockRecoveryPolicy = new WallClockRecoveryPolicy(leaseBoundsStore, wallClock, System::nanoTime);
     }
 
     /** Stores a lease bound of zero for new logical sets. Call it before their uids are published anywhere. */
-    void initializeBounds(RedisNodeSet set, List<String> uids) {
-        lastKnownBounds = store.update(set, before -> before.withNewSets(uids));
+    void initializeLeaseBounds(RedisNodeSet set, List<String> uids) {
+        lastKnownLeaseBounds = leaseBoundsStore.update(set, before -> before.withZeroBoundsFor(uids));
     }
 
     /**
      * Whether these lock configurations allow longer leases than the namespace's stored lease bound. If so, call
-     * {@link #raiseBound} before publishing them. The increase is also queued, so that the next {@link #raiseBound} of
+     * {@link #raiseLeaseBound} before publishing them. The increase is also queued, so that the next {@link #raiseLeaseBound} of
      * any thread writes it in the same batch.
      */
-    boolean isBoundTooLow(RedisNodeSet set, String uid, PublishedLockFiles files) {
+    boolean isLeaseBoundTooLow(RedisNodeSet set, String uid, PublishedLockFiles files) {
         Duration needed = files.requiredQuarantine(uid, maxLeaseDuration(set));
-        LeaseBounds bounds = store.read(set);
-        boolean isBoundTooLow =
+        LeaseBounds bounds = leaseBoundsStore.read(set);
+        boolean isLeaseBoundTooLow =
                 !bounds.raisedTo(Map.of(uid, needed), maxLeaseDuration(set)).equals(bounds);
-        if (isBoundTooLow) {
-            queuedRaises.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
+        if (isLeaseBoundTooLow) {
+            queuedBoundIncreasesBySetUid.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
         }
-        return isBoundTooLow;
+        return isLeaseBoundTooLow;
     }
 
-    void raiseBound(RedisNodeSet set, String uid, PublishedLockFiles files) {
-        Map<String, Duration> others = Map.copyOf(queuedRaises);
-        others.forEach(queuedRaises::remove);
+    void raiseLeaseBound(RedisNodeSet set, String uid, PublishedLockFiles files) {
+        Map<String, Duration> others = Map.copyOf(queuedBoundIncreasesBySetUid);
+        others.forEach(queuedBoundIncreasesBySetUid::remove);
         Map<String, Duration> own = Map.of(uid, files.requiredQuarantine(uid, maxLeaseDuration(set)));
-        lastKnownBounds = store.update(
+        lastKnownLeaseBounds = leaseBoundsStore.update(
                 set, before -> before.raisedTo(others, maxLeaseDuration(set)).raisedTo(own, maxLeaseDuration(set)));
     }
 
     /**
      * Synchronizes the highest known version of the lease bounds with its copy on the Redis nodes, which survives a
-     * restart of the operator. Call it before {@link #reconcileBounds}.
+     * restart of the operator. Call it before {@link #reconcileLeaseBounds}.
      *
-     * @param doAllRespond whether all Redis nodes respond. If not, the call does nothing once any earlier call has
+     * @param areAllNodesReachable whether all Redis nodes respond. If not, the call does nothing once any earlier call has
      *     succeeded, because waiting for an unresponsive node would delay the start of a quarantine
      */
-    void syncBoundsVersion(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean doAllRespond) {
-        if (doAllRespond || !hasSyncedVersion) {
-            for (Outcome<Long> outcome : raiseOnNodes.apply(store.observeVersion(0))) {
+    void syncLeaseBoundsVersionWithRedis(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean areAllNodesReachable) {
+        if (areAllNodesReachable || !hasSyncedBoundsVersion) {
+            for (Outcome<Long> outcome : raiseOnNodes.apply(leaseBoundsStore.observeVersion(0))) {
                 if (outcome instanceof Outcome.Done(Long version)) {
-                    store.observeVersion(version);
-                    hasSyncedVersion = true;
+                    leaseBoundsStore.observeVersion(version);
+                    hasSyncedBoundsVersion = true;
                 }
             }
         }
     }
 
     /**
-     * Updates the stored lease bounds with {@link PendingLeaseBounds#advance}. A failure is only logged: it merely keeps
+     * Updates the stored lease bounds with {@link PendingLeaseBounds#computeNextBounds}. A failure is only logged: it merely keeps
      * quarantines long, and must not stop the set's reconciliation.
      */
-    void reconcileBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
+    void reconcileLeaseBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
-            lastKnownBounds = store.update(
-                    set, before -> pendingBounds.advance(before, namespaces, cached, maxLeaseDuration(set)));
+            lastKnownLeaseBounds = leaseBoundsStore.update(
+                    set, before -> pendingLeaseBounds.computeNextBounds(before, namespaces, cached, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
-            lastKnownBounds = LeaseBounds.NONE;
+            lastKnownLeaseBounds = LeaseBounds.NONE;
             log.atWarn()
                     .addKeyValue("reason", e.getMessage())
                     .log("the bounds of quarantines cannot be updated; the operator tries again");
@@ -153,14 +153,14 @@ public final class Quarantines {
      *     again
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    EarlyAdmission earlyAdmissionFor(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
+    EarlyAdmission earlyQuarantineEndPolicyFor(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
                 return inBackground(() -> {
                     String namespace = namespaces.get(uid);
                     Duration bound =
-                            namespace == null ? readMaxBound(set, namespaces) : readNamespaceBound(set, uid, namespace);
+                            namespace == null ? readMaxLeaseBoundOfAllNamespaces(set, namespaces) : readRequiredQuarantine(set, uid, namespace);
                     return new Bound(Collections.max(List.of(bound, MIN_QUARANTINE)), trustsWallClocks);
                 });
             }
@@ -168,13 +168,13 @@ public final class Quarantines {
             @Override
             public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
                 return inBackground(
-                        () -> clockAdmission.isAllowed(set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
+                        () -> wallClockRecoveryPolicy.mayEndQuarantineEarly(set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
             }
         };
     }
 
-    private Duration readMaxBound(RedisNodeSet set, Map<String, String> namespaces) {
-        LeaseBounds bounds = store.read(set);
+    private Duration readMaxLeaseBoundOfAllNamespaces(RedisNodeSet set, Map<String, String> namespaces) {
+        LeaseBounds bounds = leaseBoundsStore.read(set);
         return namespaces.keySet().stream()
                 .map(uid -> bounds.effectiveBound(uid).orElse(maxLeaseDuration(set)))
                 .max(Comparator.naturalOrder())
@@ -187,11 +187,11 @@ public final class Quarantines {
      * written one without raising the bound. Read them before the bound: the bound is raised before a configuration is
      * replaced, so this order cannot miss a lease.
      */
-    private Duration readNamespaceBound(RedisNodeSet set, String uid, String namespace) {
-        if (lastKnownBounds.effectiveBound(uid).isEmpty()) {
+    private Duration readRequiredQuarantine(RedisNodeSet set, String uid, String namespace) {
+        if (lastKnownLeaseBounds.effectiveBound(uid).isEmpty()) {
             return maxLeaseDuration(set);
         }
-        readPermits.acquireUninterruptibly();
+        leaseBoundReadPermits.acquireUninterruptibly();
         try {
             if (hasPausedLock(namespace)) {
                 return maxLeaseDuration(set);
@@ -199,9 +199,9 @@ public final class Quarantines {
             Duration published =
                     PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
             return Collections.max(
-                    List.of(published, store.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
+                    List.of(published, leaseBoundsStore.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
-            readPermits.release();
+            leaseBoundReadPermits.release();
         }
     }
 

@@ -25,7 +25,7 @@ final class RedisLoadMonitor implements AutoCloseable {
      */
     private static final int CONNECTION_SHORTAGE_RETENTION_POLLS = 24;
 
-    private final NodeLoad load = new NodeLoad();
+    private final NodeLoad nodeLoadChecker = new NodeLoad();
     private final Poller poller = new Poller("node-load", POLL_INTERVAL, this::poll);
     private volatile @Nullable MonitoredNodes monitoredNodes;
     private volatile Optional<ResourceShortage> shortage = Optional.empty();
@@ -46,7 +46,7 @@ final class RedisLoadMonitor implements AutoCloseable {
     private void poll() {
         MonitoredNodes current = Objects.requireNonNull(monitoredNodes);
         Optional<ResourceShortage> found =
-                ResourceShortage.of(load.check(current.nodes, current.resolver), current.users);
+                ResourceShortage.of(nodeLoadChecker.check(current.nodes, current.resolver), current.users);
         pollsWithoutShortage = found.isPresent() ? 0 : pollsWithoutShortage + 1;
         Optional<ResourceShortage> reported = found.or(() ->
                 shortage.filter(last -> last.condition().reason().equals(CapacityCondition.REASON_TOO_MANY_CONNECTIONS)
@@ -60,6 +60,6 @@ final class RedisLoadMonitor implements AutoCloseable {
     @Override
     public void close() {
         poller.close();
-        load.close();
+        nodeLoadChecker.close();
     }
 }

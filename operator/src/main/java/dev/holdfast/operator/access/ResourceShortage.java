@@ -18,12 +18,12 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
     static Optional<ResourceShortage> of(List<Load> loads, List<NodeUser> users) {
         List<Load> full = loads.stream().filter(Load::isFull).toList();
         if (!full.isEmpty()) {
-            List<String> large = namespacesAtFault(
+            List<String> large = namespacesOfMatchingUsers(
                     users,
                     user -> full.stream().anyMatch(load -> load.overQuota().contains(user.uid())));
             boolean blocksAllNamespaces =
                     full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
-            String message = "the memory of the cluster's Redis is used up" + blameClause(large)
+            String message = "the memory of the cluster's Redis is used up" + topConsumersMessageSuffix(large)
                     + (blocksAllNamespaces ? ", and no lock can be acquired" : ", and other locks use its reserve")
                     + "; write fewer keys, or raise clusterNodeSet.resources.limits.memory of the chart";
             return Optional.of(new ResourceShortage(
@@ -31,10 +31,10 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
                     full.size() * 2 >= loads.size() ? large : List.of(),
                     blocksAllNamespaces));
         }
-        List<String> busy = namespacesAtFault(
+        List<String> busy = namespacesOfMatchingUsers(
                 users,
                 user -> loads.stream().anyMatch(load -> load.busiestUser().equals(Optional.of(user.name()))));
-        String message = "the connections of the cluster's Redis are used up" + blameClause(busy)
+        String message = "the connections of the cluster's Redis are used up" + topConsumersMessageSuffix(busy)
                 + "; stop the pods that open them, or raise clusterNodeSet.pods of the chart";
         return loads.stream()
                 .filter(Load::lacksConnections)
@@ -45,15 +45,15 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
                         false));
     }
 
-    private static List<String> namespacesAtFault(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
+    private static List<String> namespacesOfMatchingUsers(List<NodeUser> users, Predicate<NodeUser> userFilter) {
         return users.stream()
-                .filter(isAtFault)
+                .filter(userFilter)
                 .flatMap(user -> NodeSetSecrets.namespaceOf(user).stream())
                 .sorted()
                 .toList();
     }
 
-    private static String blameClause(List<String> namespaces) {
+    private static String topConsumersMessageSuffix(List<String> namespaces) {
         return namespaces.isEmpty() ? "" : ", mostly by namespace " + String.join(" and ", namespaces);
     }
 

@@ -25,11 +25,11 @@ import java.util.TreeMap;
  * @param user the user as the Redis nodes know it
  * @param secret the current Secret of the sidecars; empty if there is none
  * @param password the password that is in the Secret now, or will be after the next write; empty if there is none
- * @param rotationRequest the value of the rotation annotation that led to this password; empty if there was none
- * @param passwordSince when the password was written to the Secret
+ * @param rotationRequestId the value of the rotation annotation that led to this password; empty if there was none
+ * @param passwordWrittenAt when the password was written to the Secret
  */
 record SidecarPassword(
-        NodeUser user, Optional<Secret> secret, String password, String rotationRequest, Instant passwordSince) {
+        NodeUser user, Optional<Secret> secret, String password, String rotationRequestId, Instant passwordWrittenAt) {
 
     private static final String ROTATION_REQUEST_ANNOTATION = "holdfast.dev/rotate-credentials";
     /** The data key under which the earliest operator versions (compatibility format 0) stored the rotation request. */
@@ -47,17 +47,17 @@ record SidecarPassword(
                 user,
                 secret,
                 secret.map(it -> SecretStore.decodedValue(it, PASSWORD)).orElse(""),
-                secret.map(SidecarPassword::rotationRequest).orElse(""),
+                secret.map(SidecarPassword::rotationRequestId).orElse(""),
                 secret.flatMap(it -> SecretStore.instantAnnotation(it, PASSWORD_SINCE_ANNOTATION))
                         .orElse(Instant.EPOCH));
     }
 
     /** Returns a copy that ignores the password in the Secret, so that the Redis nodes never accept it. */
     SidecarPassword withoutPassword() {
-        return new SidecarPassword(user, secret, "", rotationRequest, passwordSince);
+        return new SidecarPassword(user, secret, "", rotationRequestId, passwordWrittenAt);
     }
 
-    private static String rotationRequest(Secret secret) {
+    private static String rotationRequestId(Secret secret) {
         return secret.getMetadata().getAnnotations().containsKey(ROTATION_REQUEST_ANNOTATION)
                 ? SecretStore.annotation(secret, ROTATION_REQUEST_ANNOTATION)
                 : SecretStore.decodedValue(secret, LEGACY_ROTATION_REQUEST_KEY);
@@ -75,21 +75,21 @@ record SidecarPassword(
         // Postpone a rotation while the user has the maximum number of passwords, because it would remove a password
         // that some sidecars may have just received.
         boolean isDue = !requestedRotation.isEmpty()
-                && !requestedRotation.equals(rotationRequest)
+                && !requestedRotation.equals(rotationRequestId)
                 && hashes.size() < MAX_PASSWORDS;
         if (!isAccepted || isDue) {
             return withNewPassword(requestedRotation, now);
         }
         // Use the absolute difference, because users of the namespace can set the timestamp in the Secret to the
         // future.
-        boolean hasPropagated = Duration.between(passwordSince, now).abs().compareTo(propagationTimeout) >= 0;
+        boolean hasPropagated = Duration.between(passwordWrittenAt, now).abs().compareTo(propagationTimeout) >= 0;
         return hashes.isEmpty() || hasPropagated
                 ? new SidecarPassword(
                         userWithPasswordHashes(List.of(NodeUser.hash(password))),
                         secret,
                         password,
-                        rotationRequest,
-                        passwordSince)
+                        rotationRequestId,
+                        passwordWrittenAt)
                 : this;
     }
 
@@ -124,8 +124,8 @@ record SidecarPassword(
         }
         return SecretStore.secretBuilder(set, namespace, name, texts)
                 .editMetadata()
-                .addToAnnotations(ROTATION_REQUEST_ANNOTATION, rotationRequest)
-                .addToAnnotations(PASSWORD_SINCE_ANNOTATION, passwordSince.toString())
+                .addToAnnotations(ROTATION_REQUEST_ANNOTATION, rotationRequestId)
+                .addToAnnotations(PASSWORD_SINCE_ANNOTATION, passwordWrittenAt.toString())
                 .endMetadata()
                 .build();
     }

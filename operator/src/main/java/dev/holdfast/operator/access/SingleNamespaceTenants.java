@@ -29,14 +29,14 @@ record SingleNamespaceTenants(
 
     @Override
     public NodeFiles updateUsers(ApplyErrors errors) {
-        return secrets.reconcileUsers(set, this::withOneUser, errors);
+        return secrets.reconcileUsers(set, this::withSingleSidecarUser, errors);
     }
 
-    private NodeFiles withOneUser(NodeFiles record) {
-        List<String> hashes = record.users().stream()
+    private NodeFiles withSingleSidecarUser(NodeFiles files) {
+        List<String> hashes = files.users().stream()
                 .flatMap(user -> user.passwordHashes().stream())
                 .toList();
-        return record.withUsersAndFunctions(
+        return files.withUsersAndFunctions(
                 List.of(new NodeUser(
                         REDIS_USER_NAME, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)),
                 "");
@@ -44,7 +44,7 @@ record SingleNamespaceTenants(
 
     @Override
     public boolean isRotatingPassword(NodeFiles files) {
-        return secrets.isPasswordChanging(set, files);
+        return secrets.isRotatingPassword(set, files);
     }
 
     @Override

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * the fencing tokens in order then. So the clocks must agree, and this is allowed at most once per
  * {@code maxLeaseDuration}. Thread-safe.
  */
-final class WallClockAdmission {
+final class WallClockRecoveryPolicy {
 
     /** Uses the class's former name, because users may have that logger name in their log settings. */
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
@@ -33,7 +33,7 @@ final class WallClockAdmission {
 
     private record Decision(long decidedAtNanos, boolean isAllowed) {}
 
-    WallClockAdmission(LeaseBoundsStore store, Clock wallClock, LongSupplier nanoClock) {
+    WallClockRecoveryPolicy(LeaseBoundsStore store, Clock wallClock, LongSupplier nanoClock) {
         this.store = store;
         this.wallClock = wallClock;
         this.nanoClock = nanoClock;
@@ -46,14 +46,14 @@ final class WallClockAdmission {
      * @param minTimeSinceDataLoss the minimum time that has passed since the data loss
      * @param clockOffsets reads each node's wall clock minus the operator's
      */
-    boolean isAllowed(RedisNodeSet set, Duration minTimeSinceDataLoss, Supplier<List<Outcome<Duration>>> clockOffsets) {
+    boolean mayEndQuarantineEarly(RedisNodeSet set, Duration minTimeSinceDataLoss, Supplier<List<Outcome<Duration>>> clockOffsets) {
         long now = nanoClock.getAsLong();
         Duration maxLeaseDuration = set.getSpec().maxLeaseDuration();
         synchronized (this) {
             if (lastDecision == null
                     || now - lastDecision.decidedAtNanos
                             >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
-                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryRecordAdmission(set, maxLeaseDuration);
+                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryStoreRecoveryTime(set, maxLeaseDuration);
                 lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }
             return lastDecision.isAllowed;
@@ -88,15 +88,15 @@ final class WallClockAdmission {
      * quarantine, so that other replicas know of it. Returns false if the previous one was less than
      * {@code maxLeaseDuration} ago, or if the time could not be stored.
      */
-    private boolean tryRecordAdmission(RedisNodeSet set, Duration maxLeaseDuration) {
+    private boolean tryStoreRecoveryTime(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();
         AtomicBoolean isDue = new AtomicBoolean();
         LeaseBounds stored = store.update(set, before -> {
-            isDue.set(before.lastClockAdmissionAt()
+            isDue.set(before.lastClockBasedRecoveryAt()
                     .filter(last -> now.isBefore(last.plus(maxLeaseDuration)))
                     .isEmpty());
-            return isDue.get() ? new LeaseBounds(before.bounds(), Optional.of(now)) : before;
+            return isDue.get() ? new LeaseBounds(before.boundsBySetUid(), Optional.of(now)) : before;
         });
-        return isDue.get() && stored.lastClockAdmissionAt().isPresent();
+        return isDue.get() && stored.lastClockBasedRecoveryAt().isPresent();
     }
 }

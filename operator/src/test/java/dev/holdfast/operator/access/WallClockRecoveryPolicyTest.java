@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @ExtendWith(RealApiServer.class)
-class WallClockAdmissionTest {
+class WallClockRecoveryPolicyTest {
 
     private final String name = "set-" + UUID.randomUUID();
     private final RedisNodeSet set = Serialization.unmarshal(
@@ -41,8 +41,8 @@ class WallClockAdmissionTest {
                 .create();
     }
 
-    private WallClockAdmission replica(Duration later) {
-        return new WallClockAdmission(
+    private WallClockRecoveryPolicy replica(Duration later) {
+        return new WallClockRecoveryPolicy(
                 new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
     }
 
@@ -54,8 +54,8 @@ class WallClockAdmissionTest {
                 .toList();
     }
 
-    private boolean isAllowed(WallClockAdmission replica, int watchedSeconds) {
-        return replica.isAllowed(set, ofSeconds(watchedSeconds), () -> offsets("0 0 0"));
+    private boolean isAllowed(WallClockRecoveryPolicy replica, int watchedSeconds) {
+        return replica.mayEndQuarantineEarly(set, ofSeconds(watchedSeconds), () -> offsets("0 0 0"));
     }
 
     @ParameterizedTest
@@ -67,13 +67,13 @@ class WallClockAdmissionTest {
         "0 down down, false"
     })
     void clocksOfTheOperatorAndOfAllRespondingNodesMustAgree(String millis, boolean isAllowed) {
-        assertThat(replica(Duration.ZERO).isAllowed(set, ofSeconds(10), () -> offsets(millis)))
+        assertThat(replica(Duration.ZERO).mayEndQuarantineEarly(set, ofSeconds(10), () -> offsets(millis)))
                 .isEqualTo(isAllowed);
     }
 
     @Test
     void oneLossInMaxLeaseDurationIsAllowedAcrossReplicas() {
-        WallClockAdmission first = replica(Duration.ZERO);
+        WallClockRecoveryPolicy first = replica(Duration.ZERO);
         assertThat(isAllowed(first, 10)).isTrue();
         nanos += ofSeconds(15).toNanos();
 
