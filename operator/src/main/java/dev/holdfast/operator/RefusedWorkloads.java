@@ -144,7 +144,7 @@ final class RefusedWorkloads {
         String next = null;
         do {
             EventList page = failures.list(new ListOptionsBuilder()
-                    .withLimit(ManagedResources.PAGE_SIZE)
+                    .withLimit(ManagedResources.LIST_PAGE_SIZE)
                     .withContinue(next)
                     .build());
             page.getItems().stream()

@@ -45,7 +45,7 @@ final class RollbackGuard implements Runnable {
     public void run() {
         Map<String, String> wanted = new TreeMap<>();
         firstQualifiedName(sets.get()
-                        .filter(set -> !NodeSetNames.sharingClusters(set).isEmpty()))
+                        .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty()))
                 .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
         firstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
         firstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))

@@ -72,7 +72,7 @@ class InflatedObjectsTest {
         for (String name : List.of("holdfast-payments-lock", "holdfast-default-credentials")) {
             assertThat(secret(name).getMetadata().getAnnotations())
                     .containsEntry("note", LONG)
-                    .doesNotContainKey(TrimAnnotations.TOO_LARGE);
+                    .doesNotContainKey(TrimAnnotations.TRUNCATED);
             assertThat(secret(name).getMetadata().getLabels()).containsEntry("team", "shop");
         }
     }

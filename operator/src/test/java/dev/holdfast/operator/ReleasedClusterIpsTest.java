@@ -25,7 +25,7 @@ class ReleasedClusterIpsTest {
                 service.getSpec().getClusterIP());
         String file = SecretStore.decodedValue(version.object(Secret.class, PodContract.lockObject("web")), "web.json");
 
-        assertThat(NodeSetNames.clusterIps(version.object(RedisNodeSet.class, "mem")))
+        assertThat(NodeSetNames.clusterIpsByHost(version.object(RedisNodeSet.class, "mem")))
                 .isEqualTo(expected);
         assertThat(LockFile.ofJson(new JsonObject(file).getMap()).nodeSet().clusterIps())
                 .isEqualTo(expected);

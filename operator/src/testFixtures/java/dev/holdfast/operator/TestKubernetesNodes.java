@@ -169,7 +169,7 @@ record TestKubernetesNodes(TestNamespace namespace) implements AutoCloseable {
     public void close() {
         client().pods()
                 .inNamespace(namespace.name())
-                .withLabel(Labels.SLOT)
+                .withLabel(Labels.REDIS_NODE_INDEX)
                 .withGracePeriod(0)
                 .delete();
         client().nodes().delete();

@@ -98,7 +98,7 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
         // remove that user.
-        Optional<Secret> nodeFilesSecret = store.readManaged(names.namespace(), names.nodeFilesSecretName());
+        Optional<Secret> nodeFilesSecret = store.readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName());
         Optional<Secret> backup = store.find(names.namespace(), names.backupSecretName());
         Optional<Secret> own = nodeFilesSecret.filter(it -> belongsToSet(set, it));
         Optional<Secret> intact = own.filter(NodeFiles::hasRequiredKeys)
@@ -143,7 +143,7 @@ final class NodeSetSecrets {
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
         new ApplyErrors()
-                .applyOptional(
+                .applyAndRecordFailure(
                         "Secret",
                         () -> store.write(
                                 backup,
@@ -173,7 +173,7 @@ final class NodeSetSecrets {
                 String where = namespaceOf(sidecarPassword.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
-                errors.applyOptional("Secret" + where, () -> writeCredentialsSecret(set, sidecarPassword, files));
+                errors.applyAndRecordFailure("Secret" + where, () -> writeCredentialsSecret(set, sidecarPassword, files));
             }
         }
         recordRotationEvents(set, request, before, after);

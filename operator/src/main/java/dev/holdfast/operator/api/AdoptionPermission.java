@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 public record AdoptionPermission(
         HasMetadata owner, String resourceTypes, List<String> objectNames, String operatorNamespace) {
 
-    public static AdoptionPermission of(DistributedLock lock, String operatorNamespace) {
+    public static AdoptionPermission requiredFor(DistributedLock lock, String operatorNamespace) {
         return new AdoptionPermission(
                 lock,
                 "secrets",
@@ -27,12 +27,12 @@ public record AdoptionPermission(
                 operatorNamespace);
     }
 
-    public static AdoptionPermission of(RedisNodeSet set, String operatorNamespace) {
+    public static AdoptionPermission requiredFor(RedisNodeSet set, String operatorNamespace) {
         NodeSetNames names = NodeSetNames.of(set);
         Stream<String> nodes =
                 IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::nodeName);
         Stream<String> others = Stream.of(
-                names.setWideObjectName(),
+                names.budgetAndNetworkPolicyName(),
                 names.nodeFilesSecretName(),
                 names.backupSecretName(),
                 names.credentialsSecretName(),
@@ -48,7 +48,7 @@ public record AdoptionPermission(
      * Whether an error message of the API server says that this permission is missing. It matches the text, because the
      * admission plugin OwnerReferencesPermissionEnforcement gives no machine-readable reason.
      */
-    static boolean isReportedMissing(String errorMessage) {
+    static boolean isMissingAccordingTo(String errorMessage) {
         return errorMessage.contains("cannot set an ownerRef on a resource you can't delete");
     }
 

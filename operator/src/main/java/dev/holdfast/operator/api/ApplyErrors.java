@@ -36,7 +36,7 @@ public final class ApplyErrors {
     /**
      * Applies an object that the rest of the reconciliation does not need, and records a failure instead of throwing.
      */
-    public void applyOptional(String kind, Runnable operation) {
+    public void applyAndRecordFailure(String kind, Runnable operation) {
         try {
             operation.run();
         } catch (KubernetesClientException e) {
@@ -53,7 +53,7 @@ public final class ApplyErrors {
      * @throws KubernetesClientException on a transient failure. The reconciliation is then retried, and the status
      *     stays unchanged
      */
-    public <T> Optional<T> applyRequired(String kind, Supplier<T> operation) {
+    public <T> Optional<T> applyOrThrowIfTransient(String kind, Supplier<T> operation) {
         try {
             return Optional.of(operation.get());
         } catch (KubernetesClientException e) {
@@ -68,12 +68,12 @@ public final class ApplyErrors {
     }
 
     /**
-     * Like {@link #applyRequired}, for an operation without a result.
+     * Like {@link #applyOrThrowIfTransient}, for an operation without a result.
      *
      * @throws KubernetesClientException on a transient failure
      */
-    public void runRequired(String kind, Runnable operation) {
-        applyRequired(kind, () -> {
+    public void runOrThrowIfTransient(String kind, Runnable operation) {
+        applyOrThrowIfTransient(kind, () -> {
             operation.run();
             return true;
         });
@@ -83,7 +83,7 @@ public final class ApplyErrors {
      * Records a rejection that another controller received, for example when the StatefulSet controller could not
      * create a pod.
      */
-    public void addRefusal(String kind, String serverMessage) {
+    public void addRejectionFromOtherController(String kind, String serverMessage) {
         add(kind + " refused: " + serverMessage);
     }
 
@@ -94,7 +94,7 @@ public final class ApplyErrors {
         // was cached.
         boolean isTaken = e.getStatus() != null
                 && ALREADY_EXISTS_REASON.equals(e.getStatus().getReason());
-        lacksAdoptionPermission |= AdoptionPermission.isReportedMissing(String.valueOf(serverMessage));
+        lacksAdoptionPermission |= AdoptionPermission.isMissingAccordingTo(String.valueOf(serverMessage));
         String message = kind
                 + (TRANSIENT_STATUS_CODES.contains(e.getCode())
                         ? " not written, because the API server is busy or does not respond: "
@@ -135,7 +135,7 @@ public final class ApplyErrors {
      * Returns all messages, joined into one line. If the operator lacked the RBAC permission to adopt an orphaned
      * object, the kubectl command that grants it is appended.
      */
-    public String joinedMessages(Supplier<AdoptionPermission> right) {
-        return lacksAdoptionPermission ? joinedMessages() + "; " + right.get().grantInstructions() : joinedMessages();
+    public String joinedMessages(Supplier<AdoptionPermission> requiredPermission) {
+        return lacksAdoptionPermission ? joinedMessages() + "; " + requiredPermission.get().grantInstructions() : joinedMessages();
     }
 }

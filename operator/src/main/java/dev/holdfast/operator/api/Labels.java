@@ -14,7 +14,7 @@ public final class Labels {
 
     public static final String NODE_SET = "holdfast.dev/node-set";
     /** The label with the index of a Redis node within its node set. */
-    public static final String SLOT = "holdfast.dev/slot";
+    public static final String REDIS_NODE_INDEX = "holdfast.dev/slot";
 
     public static final String INSTANCE = "app.kubernetes.io/instance";
 
@@ -45,7 +45,7 @@ public final class Labels {
                 set,
                 NODE_SET,
                 set,
-                SLOT,
+                REDIS_NODE_INDEX,
                 Integer.toString(nodeIndex));
     }
 

@@ -24,7 +24,7 @@ public final class LeaseExpiryWait {
 
     private final LongSupplier nanoClock;
     private final LongSupplier cacheOutageCount;
-    private final Map<String, Wait> waits = new ConcurrentHashMap<>();
+    private final Map<String, Wait> waitsByKey = new ConcurrentHashMap<>();
 
     /**
      * The state of one wait. Times are monotonic nanoseconds.
@@ -51,7 +51,7 @@ public final class LeaseExpiryWait {
 
     /** Resets the wait, because a holder may still renew its lease. It starts again at the next {@link #hasElapsed}. */
     public void reset(String key) {
-        waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), cacheOutageCount.getAsLong()));
+        waitsByKey.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), cacheOutageCount.getAsLong()));
     }
 
     /**
@@ -60,23 +60,23 @@ public final class LeaseExpiryWait {
      */
     public boolean hasElapsed(String key, Duration maxLeaseDuration) {
         long now = nanoClock.getAsLong();
-        Wait before = waits.get(key);
+        Wait before = waitsByKey.get(key);
         long outagesNow = cacheOutageCount.getAsLong();
         long startedAtNanos =
                 before == null || before.cacheOutageCount != outagesNow ? now : before.startedAtNanos.orElse(now);
-        waits.put(key, new Wait(OptionalLong.of(startedAtNanos), now, outagesNow));
+        waitsByKey.put(key, new Wait(OptionalLong.of(startedAtNanos), now, outagesNow));
         return now - startedAtNanos >= (long) (maxLeaseDuration.toNanos() * CLOCK_DRIFT_FACTOR);
     }
 
     /** Whether a wait exists for this key, even one that was reset or has elapsed. */
     public boolean contains(String key) {
-        return waits.containsKey(key);
+        return waitsByKey.containsKey(key);
     }
 
     /** Removes the wait for this key, if there is one, and evicts the waits of deleted resources. */
     public void remove(String key) {
         long now = nanoClock.getAsLong();
-        waits.remove(key);
-        waits.values().removeIf(wait -> now - wait.lastCheckedNanos > IDLE_ENTRY_TTL.toNanos());
+        waitsByKey.remove(key);
+        waitsByKey.values().removeIf(wait -> now - wait.lastCheckedNanos > IDLE_ENTRY_TTL.toNanos());
     }
 }

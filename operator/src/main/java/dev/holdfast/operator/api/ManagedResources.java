@@ -46,12 +46,12 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * Maximum number of objects per list request. It is small: although objects are trimmed as they arrive, the API
      * server must be able to prepare a page of the largest ones before the request times out.
      */
-    public static final long PAGE_SIZE = 20;
+    public static final long LIST_PAGE_SIZE = 20;
 
     /** Capacity of the cache of last applied states. An evicted object is applied once more, which is harmless. */
     private static final int MAX_LAST_APPLIED_ENTRIES = 2048;
 
-    private final BiPredicate<P, R> isKnownToThisVersion;
+    private final BiPredicate<P, R> isDeletableByThisVersion;
     private final BiConsumer<P, R> creationValidator;
 
     /** The last applied state of each object that is too large to compare, by uid. The oldest entry is first. */
@@ -80,10 +80,10 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     /**
      * Creates a manager that also deletes objects that are no longer desired.
      *
-     * @param isKnownToThisVersion whether this version of the operator creates such an object, and so may delete it
+     * @param isDeletableByThisVersion whether this version of the operator creates such an object, and so may delete it
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnownToThisVersion) {
-        this(kind, isKnownToThisVersion, (_, _) -> {});
+    public ManagedResources(Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion) {
+        this(kind, isDeletableByThisVersion, (_, _) -> {});
     }
 
     /**
@@ -91,9 +91,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      *
      * @param creationValidator throws an {@link IllegalArgumentException} if the object must not be created
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnownToThisVersion, BiConsumer<P, R> creationValidator) {
+    public ManagedResources(Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion, BiConsumer<P, R> creationValidator) {
         super(kind, kind.getSimpleName());
-        this.isKnownToThisVersion = isKnownToThisVersion;
+        this.isDeletableByThisVersion = isDeletableByThisVersion;
         this.creationValidator = creationValidator;
         configureWith(new KubernetesDependentResourceConfigBuilder<R>()
                 // Never take over an object that the operator did not create.
@@ -119,7 +119,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                 informerConfigurationBuilder(context)
                         .withName(name())
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
-                        .withInformerListLimit(PAGE_SIZE)
+                        .withInformerListLimit(LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper((R found) -> Orphans.isOrphan(found)
                                 ? Orphans.ownerFromLabels(found, kind)
                                 : byOwner.toPrimaryResourceIDs(found))
@@ -228,7 +228,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     private boolean isManaged(P owner, R found, @Nullable R wanted) {
         if (wanted == null) {
-            return isKnownToThisVersion.test(owner, found);
+            return isDeletableByThisVersion.test(owner, found);
         }
         // Do not adopt while the owner is being deleted, because the garbage collector then orphans objects on purpose.
         return !Orphans.isOrphan(found) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(found, wanted));

@@ -83,7 +83,7 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /** Returns the name of the objects that cover all Redis nodes: the PodDisruptionBudget and the NetworkPolicy. */
-    public String setWideObjectName() {
+    public String budgetAndNetworkPolicyName() {
         return "holdfast-" + setName;
     }
 
@@ -94,7 +94,7 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /** Returns the names of the Kubernetes clusters that share a set; empty if only one cluster uses it. */
-    public static List<String> sharingClusters(RedisNodeSet nodeSet) {
+    public static List<String> sharingClusterNames(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? List.of() : external.clusters();
     }
@@ -105,7 +105,7 @@ public record NodeSetNames(String setName, String namespace) {
      */
     public static String uid(RedisNodeSet nodeSet) {
         NodeSetNames names = of(nodeSet);
-        return sharingClusters(nodeSet).isEmpty()
+        return sharingClusterNames(nodeSet).isEmpty()
                 ? nodeSet.getMetadata().getUid()
                 : "shared." + names.namespace + '.' + names.setName;
     }
@@ -123,7 +123,7 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /** Returns the entries of {@code external.nodes}, ordered by node index. */
-    public static Map<String, NamedNode> namedNodes(RedisNodeSet nodeSet) {
+    public static Map<String, NamedNode> externalNodesByName(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? Map.of() : external.nodes();
     }
@@ -133,16 +133,16 @@ public record NodeSetNames(String setName, String namespace) {
         if (nodeSet.getSpec().external() == null) {
             return of(nodeSet).nodeName(nodeIndex);
         }
-        return namedNodes(nodeSet).keySet().stream()
+        return externalNodesByName(nodeSet).keySet().stream()
                 .skip(nodeIndex)
                 .findFirst()
                 .orElseGet(() -> Integer.toString(nodeIndex));
     }
 
     /** Whether a cluster is a witness: it hosts one of the set's Redis nodes, but none of its locks. */
-    public static boolean isWitness(RedisNodeSet nodeSet, String cluster) {
-        return namedNodes(nodeSet).containsKey(cluster)
-                && !sharingClusters(nodeSet).contains(cluster);
+    public static boolean isWitnessCluster(RedisNodeSet nodeSet, String cluster) {
+        return externalNodesByName(nodeSet).containsKey(cluster)
+                && !sharingClusterNames(nodeSet).contains(cluster);
     }
 
     /** Returns the addresses of a set's Redis nodes, ordered by node index. */
@@ -160,7 +160,7 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /** Returns the ClusterIPs in a set's status, by the host names of their Redis nodes. */
-    public static Map<String, String> clusterIps(RedisNodeSet nodeSet) {
+    public static Map<String, String> clusterIpsByHost(RedisNodeSet nodeSet) {
         Map<String, String> ips = new HashMap<>();
         if (nodeSet.getStatus() != null) {
             for (Node node : nodeSet.getStatus().nodes()) {

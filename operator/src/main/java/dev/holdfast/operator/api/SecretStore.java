@@ -43,14 +43,14 @@ public record SecretStore(
     public Optional<Secret> find(String namespace, String name) {
         return cache.get(new ResourceID(name, namespace))
                 .filter(secret -> !TrimAnnotations.isTruncated(secret) || !namespace.equals(operatorNamespace))
-                .or(() -> readManaged(namespace, name));
+                .or(() -> readIfManagedByOperator(namespace, name));
     }
 
     /**
      * Reads a Secret from the API server, bypassing the cache. Empty if it is missing or not created by the operator.
      */
-    public Optional<Secret> readManaged(String namespace, String name) {
-        return readAny(namespace, name, SecretView.CACHED)
+    public Optional<Secret> readIfManagedByOperator(String namespace, String name) {
+        return readIncludingUnmanaged(namespace, name, SecretView.CACHED)
                 .filter(secret -> Labels.MANAGED_BY_VALUE.equals(
                         secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
     }
@@ -62,7 +62,7 @@ public record SecretStore(
      * @throws IllegalStateException on a server error. Unlike a rejected request, it is not reported in a resource's
      *     status
      */
-    public Optional<Secret> readAny(String namespace, String name, SecretView view) {
+    public Optional<Secret> readIncludingUnmanaged(String namespace, String name, SecretView view) {
         try {
             return view == SecretView.CACHED && namespace.equals(operatorNamespace)
                     ? Optional.ofNullable(client.secrets()

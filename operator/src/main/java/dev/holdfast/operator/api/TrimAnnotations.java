@@ -6,7 +6,7 @@ import io.fabric8.kubernetes.api.model.HasMetadata;
 public final class TrimAnnotations {
 
     /** Marks an object that was too large to keep all fields that the operator compares. */
-    public static final String TOO_LARGE = "holdfast.dev/too-large";
+    public static final String TRUNCATED = "holdfast.dev/too-large";
 
     /** Holds the sidecar's image on each trimmed pod, because trimming removes the pod's containers. */
     public static final String SIDECAR_IMAGE = "holdfast.dev/image-of-sidecar";
@@ -14,6 +14,6 @@ public final class TrimAnnotations {
     private TrimAnnotations() {}
 
     public static boolean isTruncated(HasMetadata object) {
-        return object.getMetadata().getAnnotations().containsKey(TOO_LARGE);
+        return object.getMetadata().getAnnotations().containsKey(TRUNCATED);
     }
 }

@@ -76,7 +76,7 @@ final class LockEventSources {
         InformerEventSource<Pod, DistributedLock> pods = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
-                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
                         // Record the leases of terminating pods in this filter, which sees every update. The pods may
                         // be deleted before a reconciliation could see them.
@@ -94,7 +94,7 @@ final class LockEventSources {
         InformerEventSource<RedisNodeSet, DistributedLock> sets = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
-                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksAffectedByNodeSet(set, context))
                         .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetOf(lock)))
                         .build(),
@@ -157,7 +157,7 @@ final class LockEventSources {
     }
 
     private Set<ResourceID> locksAffectedByNodeSet(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
-        boolean isShared = !NodeSetNames.sharingClusters(set).isEmpty();
+        boolean isShared = !NodeSetNames.sharingClusterNames(set).isEmpty();
         return context.getPrimaryCache()
                 .list(lock -> nodeSetSelector.nodeSetOf(lock).equals(ResourceID.fromResource(set))
                         || (isShared

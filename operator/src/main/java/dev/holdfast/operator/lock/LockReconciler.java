@@ -50,7 +50,7 @@ import java.util.stream.Stream;
         // event would correct that.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 

@@ -149,7 +149,7 @@ final class LockReconciliation {
                     CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
             applyObjects(effectiveLayout, owners, across);
             pause.ifPresent(
-                    it -> errors.runRequired("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
+                    it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
             refreshSidecarVolumes(
                     nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
             PauseController.PauseStatus pauseStatus =
@@ -332,9 +332,9 @@ final class LockReconciliation {
     private Optional<PreferredCondition> reconcileHandovers(
             Succession succession, CrossClusterStatus across, Optional<PauseState> pause) {
         LockHolders holders = succession.pods();
-        errors.runRequired("Pod", () -> requestHandover(succession));
+        errors.runOrThrowIfTransient("Pod", () -> requestHandover(succession));
         pause.ifPresent(
-                it -> errors.runRequired("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
+                it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
         dependencies.handover.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A user's request for a hand-over to another cluster is acted on only after the status has recorded it, so
         // reconcile again soon.
@@ -365,7 +365,7 @@ final class LockReconciliation {
 
     private void refreshSidecarVolumes(NodeSetResolution nodes, Supplier<Optional<Duration>> volumeRefresher) {
         if (nodes instanceof NodeSetResolution.Ready) {
-            errors.runRequired("Pod", () -> volumeRefresher.get().ifPresent(requeueDelays::add));
+            errors.runOrThrowIfTransient("Pod", () -> volumeRefresher.get().ifPresent(requeueDelays::add));
         }
     }
 
@@ -401,7 +401,7 @@ final class LockReconciliation {
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
         String refusals =
-                errors.joinedMessages(() -> AdoptionPermission.of(lock, dependencies.nodeSets.operatorNamespace()));
+                errors.joinedMessages(() -> AdoptionPermission.requiredFor(lock, dependencies.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED)
                                 || reason.equals(ShardMigration.REASON_MODE_CHANGING))

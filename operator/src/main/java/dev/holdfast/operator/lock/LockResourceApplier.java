@@ -76,7 +76,7 @@ final class LockResourceApplier {
         LockResources wanted = new LockResources(lock);
         if (DedicatedNodeSetCreator.isRequestedBy(lock)
                 && context.getSecondaryResource(RedisNodeSet.class).isEmpty()) {
-            errors.runRequired(
+            errors.runOrThrowIfTransient(
                     "RedisNodeSet",
                     () -> dedicatedNodeSetCreator.createIfAbsent(
                             lock.getMetadata().getNamespace()));
@@ -90,7 +90,7 @@ final class LockResourceApplier {
                                     .orElse(SidecarCompatibility.ANY_VERSION)
                                     .next(sidecarImage, holders.livePods())
                             : SidecarCompatibility.ANY_VERSION;
-            errors.applyOptional("Secret", () -> {
+            errors.applyAndRecordFailure("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
                 present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
                 if (usesClusterRedis(lock)
@@ -103,9 +103,9 @@ final class LockResourceApplier {
                 secrets.apply(lock, List.of(next), context);
             });
         }
-        errors.applyOptional(
+        errors.applyAndRecordFailure(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));
-        errors.applyOptional("Service", () -> services.apply(lock, wanted.services(), context));
+        errors.applyAndRecordFailure("Service", () -> services.apply(lock, wanted.services(), context));
     }
 
     /**
@@ -128,10 +128,10 @@ final class LockResourceApplier {
     /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
-                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
+                .forEach(pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
         holders.fullyContradictedPods()
                 .forEach(
-                        pod -> errors.runRequired("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
+                        pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
     }
 
     /**
@@ -143,11 +143,11 @@ final class LockResourceApplier {
             List<Pod> targets,
             ApplyErrors errors,
             Context<DistributedLock> context) {
-        errors.runRequired(
+        errors.runOrThrowIfTransient(
                 "EndpointSlice",
                 () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
         pods.allPods()
-                .forEach(pod -> errors.runRequired(
+                .forEach(pod -> errors.runOrThrowIfTransient(
                         "Pod", () -> patches.setHolderLabel(pods.lock(), pod, targets.contains(pod))));
     }
 

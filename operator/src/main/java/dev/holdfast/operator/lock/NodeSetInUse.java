@@ -53,7 +53,7 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
                     .map(set -> new NodeSetInUse(
                             ResourceID.fromResource(set),
                             NodeSetNames.uid(set),
-                            Optional.of(settings.clusterName()).filter(NodeSetNames.sharingClusters(set)::contains)));
+                            Optional.of(settings.clusterName()).filter(NodeSetNames.sharingClusterNames(set)::contains)));
         }
         return configuration
                 .flatMap(NodeSetInUse::parseNodes)

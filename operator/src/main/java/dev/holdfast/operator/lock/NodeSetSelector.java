@@ -96,7 +96,7 @@ final class NodeSetSelector {
         // reconciliation.
         return nodes instanceof NodeSetResolution.Ready(var fileNodes, var quorum, var summary)
                 ? new NodeSetResolution.Ready(
-                        fileNodes.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
+                        fileNodes.withClusterIps(NodeSetNames.clusterIpsByHost(set.get())), quorum, summary)
                 : nodes;
     }
 
@@ -109,7 +109,7 @@ final class NodeSetSelector {
 
     /** The name of this cluster, if it shares the set with others. */
     Optional<String> clusterNameIfShared(Optional<RedisNodeSet> set) {
-        return set.filter(it -> NodeSetNames.sharingClusters(it).contains(nodeSets.clusterName()))
+        return set.filter(it -> NodeSetNames.sharingClusterNames(it).contains(nodeSets.clusterName()))
                 .map(_ -> nodeSets.clusterName());
     }
 

@@ -34,7 +34,7 @@ final class NodeSetEventSources {
         return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
-                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(secret -> nodeSetIdFromLabel(
                                 secret,
                                 secret.getMetadata().getName().equals(PodContract.CLUSTER_CREDENTIALS)
@@ -47,7 +47,7 @@ final class NodeSetEventSources {
     static InformerEventSource<DistributedLock, RedisNodeSet> locks(EventSourceContext<RedisNodeSet> context) {
         return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
-                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> nodeSetId(
                                 lock.getSpec().nodeSet(), lock.getMetadata().getNamespace()))
                         // Ignore updates, because a lock's node set is immutable.
@@ -60,7 +60,7 @@ final class NodeSetEventSources {
         return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR + ',' + Labels.NODE_SET)
-                        .withInformerListLimit(ManagedResources.PAGE_SIZE)
+                        .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(
                                 pod -> nodeSetIdFromLabel(pod, pod.getMetadata().getNamespace()))
                         // React only if the pod's Kubernetes node changes. Readiness changes arrive through the

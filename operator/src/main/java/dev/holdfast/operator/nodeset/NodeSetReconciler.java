@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
@@ -180,7 +180,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     public void watchQuarantinesAsStandby(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(secretStore)
-                .readManaged(names.namespace(), names.nodeFilesSecretName())
+                .readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName())
                 .filter(NodeFiles::hasRequiredKeys)
                 .ifPresent(secret -> dependencies.standbyWatch().watch(cluster, secret));
     }
@@ -262,7 +262,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return Optional.of(secrets.cache())
                 .filter(InformerEventSource::isRunning)
                 .flatMap(cache -> cache.get(new ResourceID(names.nodeFilesSecretName(), names.namespace())))
-                .or(() -> secrets.readManaged(names.namespace(), names.nodeFilesSecretName()))
+                .or(() -> secrets.readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName()))
                 .map(NodeFiles::credentials)
                 .orElse(NodeClient.Credentials.NONE);
     }

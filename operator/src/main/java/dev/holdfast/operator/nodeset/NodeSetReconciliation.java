@@ -120,7 +120,7 @@ final class NodeSetReconciliation {
 
     /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code spec.external}. */
     private NodeSetStatusBuilder reconcileManagedNodes() {
-        Optional<NodeFiles> updated = errors.applyRequired("Secret", () -> tenants.updateUsers(errors));
+        Optional<NodeFiles> updated = errors.applyOrThrowIfTransient("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
             return new NodeSetStatusBuilder(
@@ -149,7 +149,7 @@ final class NodeSetReconciliation {
             takeOverStandbyWatch(haveKeptKeys);
         }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
-        errors.runRequired("Pod", () -> dependencies.replacement.syncReadinessGates(statefulSets, nodes));
+        errors.runOrThrowIfTransient("Pod", () -> dependencies.replacement.syncReadinessGates(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
         status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
         status.isRotatingPassword = tenants.isRotatingPassword(files);
@@ -173,7 +173,7 @@ final class NodeSetReconciliation {
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
         }
-        if (NodeSetNames.sharingClusters(set).isEmpty()) {
+        if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
         status.replacement = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
@@ -198,14 +198,14 @@ final class NodeSetReconciliation {
                 dependencies.settings.operatorNamespace(),
                 tenants.spansAllNamespaces(),
                 dependencies.settings.operatorCidrs());
-        errors.applyOptional("Service", () -> objects.services.apply(set, wanted.services(), context));
+        errors.applyAndRecordFailure("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors()
-                .applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
-        errors.applyOptional("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
-        errors.applyOptional(
+                .applyAndRecordFailure("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
+        errors.applyAndRecordFailure("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
+        errors.applyAndRecordFailure(
                 "PodDisruptionBudget", () -> objects.disruptionBudgets.apply(set, wanted.disruptionBudgets(), context));
-        errors.applyOptional(
+        errors.applyAndRecordFailure(
                 "StatefulSet",
                 () -> objects.statefulSets.apply(
                         set,
@@ -333,7 +333,7 @@ final class NodeSetReconciliation {
     }
 
     private String describeApplyErrors() {
-        return errors.joinedMessages(() -> AdoptionPermission.of(set, dependencies.settings.operatorNamespace()));
+        return errors.joinedMessages(() -> AdoptionPermission.requiredFor(set, dependencies.settings.operatorNamespace()));
     }
 
     private void writeStatus(NodeSetStatusBuilder status) {

@@ -52,7 +52,7 @@ public sealed interface NodeSetResolution {
      */
     static NodeSetResolution of(RedisNodeSet set, String cluster) {
         String name = set.getMetadata().getName();
-        List<String> clusters = NodeSetNames.sharingClusters(set);
+        List<String> clusters = NodeSetNames.sharingClusterNames(set);
         if (!clusters.isEmpty() && !clusters.contains(cluster)) {
             ClusterAgreement refusal = ClusterAgreement.clusterNameMissing(cluster, set);
             return new Waiting(refusal.reason(), refusal.message());

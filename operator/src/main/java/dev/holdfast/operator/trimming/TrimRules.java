@@ -103,7 +103,7 @@ final class TrimRules {
             SHORT_SCALAR,
             Labels.MANAGED_BY,
             Labels.NODE_SET,
-            Labels.SLOT,
+            Labels.REDIS_NODE_INDEX,
             Labels.EXCLUDE_FROM_BACKUP,
             "app.kubernetes.io/name",
             "app.kubernetes.io/instance",
@@ -637,7 +637,7 @@ final class TrimRules {
 
     private static void markTruncated(ObjectNode resource) {
         resource.withObjectProperty("metadata").remove("managedFields");
-        annotate(resource, TrimAnnotations.TOO_LARGE, "");
+        annotate(resource, TrimAnnotations.TRUNCATED, "");
     }
 
     private static void annotate(ObjectNode resource, String name, String value) {

@@ -111,7 +111,7 @@ final class PodInjector {
                 if (unknown.isPresent()) {
                     throw PodRejections.unknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
-                if (!NodeSetNames.sharingClusters(nodeSet.get()).isEmpty()) {
+                if (!NodeSetNames.sharingClusterNames(nodeSet.get()).isEmpty()) {
                     PodRejections.checkSharedLockSecretNotRestored(found.get(), nodeSet.get(), configuration);
                 }
                 CredentialFiles.of(nodeSet.get()).ifPresent(credentials::add);

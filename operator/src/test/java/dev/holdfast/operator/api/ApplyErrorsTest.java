@@ -24,7 +24,7 @@ class ApplyErrorsTest {
     void aTemporaryErrorIsNotCollected(int code) {
         KubernetesClientException temporary = answer(code);
 
-        assertThatThrownBy(() -> errors.applyRequired("Secret", () -> {
+        assertThatThrownBy(() -> errors.applyOrThrowIfTransient("Secret", () -> {
                     throw temporary;
                 }))
                 .isSameAs(temporary);
@@ -35,7 +35,7 @@ class ApplyErrorsTest {
     /** An admission webhook of one namespace may never answer. The other namespaces must not wait for it. */
     @Test
     void anOptionalObjectNeverEndsTheReconciliation() {
-        errors.applyOptional("Secret", () -> {
+        errors.applyAndRecordFailure("Secret", () -> {
             throw answer(-1);
         });
 
@@ -45,7 +45,7 @@ class ApplyErrorsTest {
     @ParameterizedTest
     @CsvSource({"AlreadyExists, true", "Conflict, false"})
     void onlyAForeignObjectShouldBeDeleted(String reason, boolean isForeign) {
-        errors.applyOptional("Service", () -> {
+        errors.applyAndRecordFailure("Service", () -> {
             throw new KubernetesClientException(new StatusBuilder()
                     .withCode(409)
                     .withReason(reason)
@@ -60,7 +60,7 @@ class ApplyErrorsTest {
     @ParameterizedTest
     @ValueSource(ints = {400, 403, 409, 422, 500})
     void aRefusalIsCollected(int code) {
-        errors.applyOptional("Secret", () -> {
+        errors.applyAndRecordFailure("Secret", () -> {
             throw answer(code);
         });
 

@@ -201,7 +201,7 @@ class ResponseTrimmerTest {
 
         JsonNode read = listed("services", ours("services").replace("{\"f:spec\":{}}", deep));
 
-        assertThat(read.at("/0/metadata/annotations").has(TrimAnnotations.TOO_LARGE))
+        assertThat(read.at("/0/metadata/annotations").has(TrimAnnotations.TRUNCATED))
                 .isTrue();
         assertThat(read.at("/0/spec/ports/0/port").asInt()).isEqualTo(80);
     }

@@ -60,7 +60,7 @@ public final class SharingRules {
     public static Optional<Waiting> checkSharedSetIsNamed(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
         List<RedisNodeSet> shared = sets.stream()
-                .filter(set -> !NodeSetNames.sharingClusters(set).isEmpty())
+                .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty())
                 .toList();
         boolean isSettled = shared.stream()
                         .anyMatch(set -> set.getMetadata()

@@ -77,7 +77,7 @@ public final class HandoverRequester {
     }
 
     private Revisions readRevisions(LockHolders pods, ApplyErrors errors) {
-        return errors.applyRequired("Pod", () -> Revisions.read(client, pods.livePods()))
+        return errors.applyOrThrowIfTransient("Pod", () -> Revisions.read(client, pods.livePods()))
                 .orElse(Revisions.UNREADABLE);
     }
 

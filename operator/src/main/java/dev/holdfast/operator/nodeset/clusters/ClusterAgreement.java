@@ -70,7 +70,7 @@ public record ClusterAgreement(String reason, String message) {
      */
     public static ClusterAgreement clusterNameMissing(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""
-                + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.sharingClusters(set)) + ')';
+                + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.sharingClusterNames(set)) + ')';
         return new ClusterAgreement(
                 REASON_NAME_MISSING,
                 cluster.isEmpty()

@@ -32,7 +32,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
 
     /** Returns the Redis node that this cluster's operator runs for the set, or empty if it runs none. */
     static Optional<LocalNode> of(RedisNodeSet set, String cluster) {
-        Map<String, NamedNode> nodes = NodeSetNames.namedNodes(set);
+        Map<String, NamedNode> nodes = NodeSetNames.externalNodesByName(set);
         return Optional.ofNullable(nodes.get(cluster))
                 .filter(NamedNode::run)
                 .map(entry ->

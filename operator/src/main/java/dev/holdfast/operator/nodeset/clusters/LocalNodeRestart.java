@@ -62,7 +62,7 @@ final class LocalNodeRestart {
         StatefulSet statefulSet = appliedNode.statefulSet().get();
         Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
-        errors.runRequired("Pod", () -> replacement.syncReadinessGates(List.of(statefulSet), asPod));
+        errors.runOrThrowIfTransient("Pod", () -> replacement.syncReadinessGates(List.of(statefulSet), asPod));
         boolean isTerminating = appliedNode
                 .pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
@@ -90,7 +90,7 @@ final class LocalNodeRestart {
         if (obstacle.isPresent()) {
             return waitingUntil(obstacle.get());
         }
-        errors.applyOptional("Eviction", () -> replacement.evictIfOutdated(node.set(), statefulSet));
+        errors.applyAndRecordFailure("Eviction", () -> replacement.evictIfOutdated(node.set(), statefulSet));
         return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
     }
 

@@ -73,19 +73,19 @@ public final class LocalNodes {
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
         return LocalNode.of(set, clusterName).map(node -> {
-            errors.applyOptional("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
-            errors.applyOptional(
+            errors.applyAndRecordFailure("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
+            errors.applyAndRecordFailure(
                     "NetworkPolicy",
                     () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.applyOptional(
+            errors.applyAndRecordFailure(
                     "PodDisruptionBudget",
                     () -> dependents.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
             Optional<String> credentialsError = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
                 files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, login, end));
-                errors.applyRequired("Secret", () -> files.write(store, wallClock.instant()))
-                        .ifPresent(fingerprint -> errors.applyOptional(
+                errors.applyOrThrowIfTransient("Secret", () -> files.write(store, wallClock.instant()))
+                        .ifPresent(fingerprint -> errors.applyAndRecordFailure(
                                 "StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
                 credentialsError = Optional.of(String.valueOf(e.getMessage()));

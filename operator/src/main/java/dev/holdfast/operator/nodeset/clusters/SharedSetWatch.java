@@ -166,7 +166,7 @@ final class SharedSetWatch implements AutoCloseable {
         if (board == null) {
             board = new ClusterBoard(dependencies.clusterId.get());
         }
-        Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusters(set));
+        Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusterNames(set));
         NodeClient.Credentials login = credentials;
         NodeSet shared = nodeClient
                 .withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set)))

@@ -90,7 +90,7 @@ public final class SharedSets implements AutoCloseable {
      */
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
         watches.values().removeIf(SharedSetWatch::isStopped);
-        if (NodeSetNames.sharingClusters(set).contains(clusterName)) {
+        if (NodeSetNames.sharingClusterNames(set).contains(clusterName)) {
             SharedSetWatch watch =
                     watches.computeIfAbsent(set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
             watch.updateCredentials(credentials);
@@ -108,7 +108,7 @@ public final class SharedSets implements AutoCloseable {
                 () -> nodeSetCache
                         .apply(id)
                         .filter(it -> it.getMetadata().getUid().equals(uid))
-                        .filter(it -> NodeSetNames.sharingClusters(it).contains(clusterName)),
+                        .filter(it -> NodeSetNames.sharingClusterNames(it).contains(clusterName)),
                 Objects.requireNonNull(locks),
                 new SharedLockRecords(client),
                 () -> onSetChange.accept(id));
@@ -132,10 +132,10 @@ public final class SharedSets implements AutoCloseable {
      * is only a witness, which hosts one of the Redis nodes but none of the locks.
      */
     public Optional<ClusterAgreement> agreement(RedisNodeSet set) {
-        if (NodeSetNames.sharingClusters(set).isEmpty() || NodeSetNames.isWitness(set, clusterName)) {
+        if (NodeSetNames.sharingClusterNames(set).isEmpty() || NodeSetNames.isWitnessCluster(set, clusterName)) {
             return Optional.empty();
         }
-        return NodeSetNames.sharingClusters(set).contains(clusterName)
+        return NodeSetNames.sharingClusterNames(set).contains(clusterName)
                 ? watchOf(set).map(SharedSetWatch::agreement)
                 : Optional.of(ClusterAgreement.clusterNameMissing(clusterName, set));
     }

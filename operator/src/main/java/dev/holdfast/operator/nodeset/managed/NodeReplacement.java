@@ -83,7 +83,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                 .flatMap(name -> statefulSets.stream()
                         .filter(node -> node.getMetadata().getName().equals(name))
                         .findAny())
-                .ifPresent(node -> errors.applyOptional("Eviction", () -> evictIfOutdated(set, node)));
+                .ifPresent(node -> errors.applyAndRecordFailure("Eviction", () -> evictIfOutdated(set, node)));
         return plan;
     }
 

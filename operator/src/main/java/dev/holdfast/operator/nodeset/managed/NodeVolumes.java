@@ -37,7 +37,7 @@ public record NodeVolumes(KubernetesClient client) {
         String patch = Json.serialize(object("metadata", object("labels", object(Labels.EXCLUDE_FROM_BACKUP, "true"))));
         ApplyErrors errors = new ApplyErrors();
         for (StatefulSet node : nodes) {
-            errors.applyOptional(
+            errors.applyAndRecordFailure(
                     "PersistentVolumeClaim",
                     () -> claimOf(node)
                             .filter(claim -> !Labels.isExcludedFromBackups(claim))
@@ -45,7 +45,7 @@ public record NodeVolumes(KubernetesClient client) {
         }
         pods.stream()
                 .filter(pod -> !Labels.isExcludedFromBackups(pod) && !pod.isMarkedForDeletion())
-                .forEach(pod -> errors.applyOptional(
+                .forEach(pod -> errors.applyAndRecordFailure(
                         "Pod", () -> client.resource(pod).subresource("status").patch(merge, patch)));
     }
 

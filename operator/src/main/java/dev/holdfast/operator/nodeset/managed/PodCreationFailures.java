@@ -24,13 +24,13 @@ public record PodCreationFailures(KubernetesClient client) {
     public void addTo(ApplyErrors errors, List<StatefulSet> nodes) {
         // Ignore failures to list Events. Without that permission, the status only says that the node is unreachable.
         new ApplyErrors()
-                .applyOptional(
+                .applyAndRecordFailure(
                         "Event",
                         () -> nodes.stream()
                                 .filter(PodCreationFailures::lacksPod)
                                 .findFirst()
                                 .flatMap(this::lastFailedCreateMessage)
-                                .ifPresent(message -> errors.addRefusal("Pod", message)));
+                                .ifPresent(message -> errors.addRejectionFromOtherController("Pod", message)));
     }
 
     private static boolean lacksPod(StatefulSet node) {
@@ -46,7 +46,7 @@ public record PodCreationFailures(KubernetesClient client) {
                 .withField("involvedObject.uid", node.getMetadata().getUid())
                 .withField("reason", "FailedCreate")
                 .list(new ListOptionsBuilder()
-                        .withLimit(ManagedResources.PAGE_SIZE)
+                        .withLimit(ManagedResources.LIST_PAGE_SIZE)
                         .build())
                 .getItems()
                 .stream()

@@ -113,12 +113,12 @@ public final class NodeSpreader {
             boolean isDue =
                     !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
             if (isDue && hasSeparatingRule(nodes, node) && isSafe.getAsBoolean()) {
-                errors.applyOptional(
+                errors.applyAndRecordFailure(
                         "Eviction",
                         () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
             }
         } else if (isPlacementStable(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
-            errors.applyOptional(
+            errors.applyAndRecordFailure(
                     "StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
         }
         return Optional.of(SpreadCondition.of(placementAnalysis, moveHistory, wallClock.instant()));

@@ -40,7 +40,7 @@ final class ClusterIpResolver {
         if (set.getSpec().external() != null) {
             return node;
         }
-        String ip = NodeSetNames.clusterIps(set).get(node.host());
+        String ip = NodeSetNames.clusterIpsByHost(set).get(node.host());
         synchronized (this) {
             clusterIpsByHost.remove(node.host());
             if (ip != null) {
