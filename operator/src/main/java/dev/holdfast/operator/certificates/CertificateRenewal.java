@@ -16,7 +16,7 @@ public final class CertificateRenewal {
 
     private static final Logger log = LoggerFactory.getLogger(CertificateRenewal.class);
 
-    private static final int MAX_PREVIOUS_CAS = 4;
+    private static final int MAX_PREVIOUS_CA_CERTIFICATES = 4;
     /** A certificate is renewed when its remaining validity falls below its lifetime divided by this number. */
     private static final int RENEWAL_LIFETIME_DIVISOR = 3;
 
@@ -65,7 +65,7 @@ public final class CertificateRenewal {
                         .addKeyValue("reason", e.getClass().getSimpleName())
                         .log("a Secret holds no certificates of Holdfast; its content is replaced");
             }
-            return create(purpose, names, now).withPreviousCas(recentCas(trusted));
+            return create(purpose, names, now).withPreviousCas(recentCaCertificatesPem(trusted));
         }
         if (isDueForRenewal(authority.certificate(), now)) {
             log.atInfo().addKeyValue("of", purpose.displayName).log("a CA is renewed");
@@ -90,10 +90,10 @@ public final class CertificateRenewal {
      * Returns the most recent CAs of a PEM bundle, or an empty string if it is invalid. Clients may need these previous
      * CAs until all servers present a new certificate.
      */
-    private static String recentCas(String authorities) {
+    private static String recentCaCertificatesPem(String authorities) {
         try {
             return Pem.parseCertificates(authorities).stream()
-                    .limit(MAX_PREVIOUS_CAS)
+                    .limit(MAX_PREVIOUS_CA_CERTIFICATES)
                     .map(Pem::write)
                     .collect(Collectors.joining());
         } catch (GeneralSecurityException _) {

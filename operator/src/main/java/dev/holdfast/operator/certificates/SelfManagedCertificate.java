@@ -60,9 +60,9 @@ public final class SelfManagedCertificate extends ServingCertificate {
      *
      * @param namespace the operator's namespace
      * @param service the Service by which the API server reaches the webhook
-     * @param configuration the MutatingWebhookConfiguration
+     * @param webhookConfigurationName the MutatingWebhookConfiguration
      */
-    public record WebhookNames(String namespace, String service, String configuration) {
+    public record WebhookNames(String namespace, String service, String webhookConfigurationName) {
         /** The DNS name by which the API server calls the webhook. */
         public String dnsName() {
             return service + '.' + namespace + ".svc";
@@ -122,7 +122,7 @@ public final class SelfManagedCertificate extends ServingCertificate {
         SharedIndexInformer<MutatingWebhookConfiguration> next = client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(webhookNames.configuration())
+                .withName(webhookNames.webhookConfigurationName())
                 .runnableInformer(0)
                 .addEventHandler(new ConfigurationChangeHandler());
         informer = next;
@@ -220,7 +220,7 @@ public final class SelfManagedCertificate extends ServingCertificate {
             return Optional.ofNullable(client.admissionRegistration()
                     .v1()
                     .mutatingWebhookConfigurations()
-                    .withName(webhookNames.configuration())
+                    .withName(webhookNames.webhookConfigurationName())
                     .get());
         } catch (KubernetesClientException e) {
             if (e.getCode() != HTTP_FORBIDDEN) {
@@ -259,7 +259,7 @@ public final class SelfManagedCertificate extends ServingCertificate {
                 return edited;
             });
             log.atInfo()
-                    .addKeyValue("configuration", webhookNames.configuration())
+                    .addKeyValue("configuration", webhookNames.webhookConfigurationName())
                     .log("wrote the CA to the webhook's configuration");
             return true;
         } catch (KubernetesClientException e) {

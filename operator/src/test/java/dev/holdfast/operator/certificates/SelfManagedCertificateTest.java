@@ -64,7 +64,7 @@ class SelfManagedCertificateTest {
         client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(webhookNames.configuration())
+                .withName(webhookNames.webhookConfigurationName())
                 .delete();
     }
 
@@ -279,7 +279,7 @@ class SelfManagedCertificateTest {
     private void createConfiguration() {
         var configuration = new MutatingWebhookConfigurationBuilder()
                 .withNewMetadata()
-                .withName(webhookNames.configuration())
+                .withName(webhookNames.webhookConfigurationName())
                 .endMetadata();
         for (String name : List.of("inject.holdfast.dev", "other.holdfast.dev")) {
             configuration
@@ -302,7 +302,7 @@ class SelfManagedCertificateTest {
         return client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(webhookNames.configuration())
+                .withName(webhookNames.webhookConfigurationName())
                 .require();
     }
 
