@@ -44,7 +44,7 @@ final class ClientConnection extends LimitedConnection {
     private final InetAddress peer;
 
     /** When a read last filled its whole buffer, which suggests that more data was waiting. */
-    private OptionalLong lastFullReadNanos = OptionalLong.empty();
+    private OptionalLong lastFullBufferReadNanos = OptionalLong.empty();
 
     private boolean inHandshake;
     private @Nullable Exchange pendingExchange;
@@ -62,7 +62,7 @@ final class ClientConnection extends LimitedConnection {
         channel.config().setOption(ChannelOption.SO_RCVBUF, SOCKET_RECEIVE_BUFFER_BYTES);
         channel.config().setOption(ChannelOption.SO_SNDBUF, SOCKET_SEND_BUFFER_BYTES);
         tls.ifPresent(connection::startTlsHandshake);
-        channel.pipeline().addFirst(connection.new FullReadDetector());
+        channel.pipeline().addFirst(connection.new FullBufferReadDetector());
         return connection;
     }
 
@@ -91,7 +91,7 @@ final class ClientConnection extends LimitedConnection {
      * server's fault and not the client's.
      */
     boolean hadReadBacklogWithin(Duration time) {
-        return lastFullReadNanos.isPresent() && System.nanoTime() - lastFullReadNanos.getAsLong() < time.toNanos();
+        return lastFullBufferReadNanos.isPresent() && System.nanoTime() - lastFullBufferReadNanos.getAsLong() < time.toNanos();
     }
 
     @Override
@@ -166,11 +166,11 @@ final class ClientConnection extends LimitedConnection {
         super.channelInactive(context);
     }
 
-    private final class FullReadDetector extends ChannelInboundHandlerAdapter {
+    private final class FullBufferReadDetector extends ChannelInboundHandlerAdapter {
         @Override
         public void channelRead(ChannelHandlerContext context, Object read) {
             if (read instanceof ByteBuf bytes && bytes.readableBytes() == READ_BUFFER_BYTES) {
-                lastFullReadNanos = OptionalLong.of(System.nanoTime());
+                lastFullBufferReadNanos = OptionalLong.of(System.nanoTime());
             }
             context.fireChannelRead(read);
         }

@@ -60,7 +60,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         super(
                 vertx,
                 new ConnectionLimits(
-                        limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.stepTimeout()));
+                        limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.requestPhaseTimeout()));
         this.name = name;
         this.tlsEngineFactory = tlsEngineFactory;
     }
@@ -104,14 +104,14 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
 
     @Override
     protected void evictConnection(List<ClientConnection> candidates) {
-        warnRateLimited("too many connections");
+        logRefusalAtMostOncePerMinute("too many connections");
         chooseConnectionToEvict(candidates, _ -> 1)
                 .close(503, "more than " + limits.maxConnections() + " connections are open; try again");
     }
 
     @Override
     protected ClientConnection evictBufferedBytes(SequencedCollection<ClientConnection> candidates) {
-        warnRateLimited("too many bytes under way");
+        logRefusalAtMostOncePerMinute("too many bytes under way");
         ClientConnection chosen = chooseConnectionToEvict(candidates, ClientConnection::bufferedBytes);
         chosen.freeBufferedBytes(
                 503, "requests of more than " + limits.maxBufferedBytes() + " bytes are under way; try again");
@@ -122,7 +122,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     protected void closeOnTimeout(ClientConnection connection) {
         Duration allowed = limits.requestTimeout();
         if (connection.isSubjectToRequestTimeout()) {
-            warnRateLimited("a request took too long");
+            logRefusalAtMostOncePerMinute("a request took too long");
         }
         if (connection.isReceiving() && !connection.hadReadBacklogWithin(allowed.dividedBy(2))) {
             connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
@@ -149,7 +149,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
                 .orElseThrow();
     }
 
-    private void warnRateLimited(String reason) {
+    private void logRefusalAtMostOncePerMinute(String reason) {
         if (!openConnections().isEmpty() && tryAcquireWarningPermit()) {
             log.atWarn()
                     .addKeyValue("port", name)
@@ -169,8 +169,8 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
      * @param maxConnections the maximum number of connections, including those in their TLS handshake
      * @param maxBufferedBytes the maximum total size of request bodies that are not being processed yet, and of responses that
      *     their clients have not read
-     * @param stepTimeout the timeout for each of these steps: the handshake, receiving a request, its wait in the queue,
+     * @param requestPhaseTimeout the timeout for each of these steps: the handshake, receiving a request, its wait in the queue,
      *     and the client's read of the response
      */
-    public record Limits(int maxConnections, long maxBufferedBytes, Duration stepTimeout) {}
+    public record Limits(int maxConnections, long maxBufferedBytes, Duration requestPhaseTimeout) {}
 }
