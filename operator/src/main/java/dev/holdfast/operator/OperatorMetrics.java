@@ -103,7 +103,7 @@ final class OperatorMetrics {
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",
                 currentLoops,
-                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithUnguardedPods() : 0);
+                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithPodsRunningWithoutLock() : 0);
         registerCountGauge(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",

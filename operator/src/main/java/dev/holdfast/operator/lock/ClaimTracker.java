@@ -49,11 +49,11 @@ final class ClaimTracker {
      * renewal. The route must not expire between two reads of Redis, and a read takes five seconds if one Redis node is
      * unresponsive.
      */
-    private static final Duration MIN_RENEWAL_LIFETIME = Duration.ofSeconds(6);
+    private static final Duration MIN_ROUTE_TTL_AFTER_RENEWAL = Duration.ofSeconds(6);
 
     final NodeSetInUse nodeSet;
 
-    private ReportSnapshot reportSnapshot = new ReportSnapshot(Duration.ofSeconds(1), 0, Set.of(), Map.of());
+    private ReportSnapshot latestReports = new ReportSnapshot(Duration.ofSeconds(1), 0, Set.of(), Map.of());
 
     /** When the last read of Redis started; empty before the first one. */
     private Optional<Long> lastReadStartNanos = Optional.empty();
@@ -62,13 +62,13 @@ final class ClaimTracker {
      * The leases that pods report but that one read of Redis has shown as ended. Each value is the earliest time at
      * which a second read may confirm that.
      */
-    private final Map<ReportedClaim, Long> suspectedStaleClaims = new HashMap<>();
+    private final Map<ReportedClaim, Long> confirmAtNanosBySuspectedClaim = new HashMap<>();
 
     /** The leases that pods still report, although two reads of Redis have shown that they have ended. */
     private final Set<ReportedClaim> confirmedStaleClaims = new HashSet<>();
 
     /** The leases that Redis shows but that their pods do not report, by pod name. */
-    private final Map<String, UnreportedLease> suspectedUnreportedLeases = new HashMap<>();
+    private final Map<String, UnreportedLease> suspectedUnreportedLeasesByPod = new HashMap<>();
 
     /** The names of the pods that are confirmed to hold a lease without reporting it. */
     private final Set<String> unreportedHolders = new HashSet<>();
@@ -77,7 +77,7 @@ final class ClaimTracker {
      * When a read last showed that a pod renewed its unreported lease, by pod name. Only a renewal proves that the pod
      * is alive, because Redis also names a holder that has crashed.
      */
-    private final Map<String, Long> lastRenewalNanos = new HashMap<>();
+    private final Map<String, Long> lastRenewalSeenNanosByPod = new HashMap<>();
 
     private record ReportedClaim(String pod, int slot, long token) {
         static ReportedClaim of(HeldLease heldLease) {
@@ -88,9 +88,9 @@ final class ClaimTracker {
     /**
      * The leases that one pod reports.
      *
-     * @param tokens the fencing tokens by slot or shard
+     * @param tokensBySlot the fencing tokens by slot or shard
      */
-    private record PodReport(String uid, Map<Integer, Long> tokens) {}
+    private record PodReport(String uid, Map<Integer, Long> tokensBySlot) {}
 
     /**
      * The state of a pod that Redis shows as a holder although it does not report that.
@@ -115,13 +115,13 @@ final class ClaimTracker {
      *
      * @param unreportedHolders the pods that the status lists as not reporting, so that they stay listed after a change
      *     of the operator's leader
-     * @param routed those of these pods that get traffic. They keep it for one lease duration, which gives this replica
+     * @param routedHolders those of these pods that get traffic. They keep it for one lease duration, which gives this replica
      *     time to see them renew their leases on Redis
      */
-    ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routed, long now) {
+    ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routedHolders, long now) {
         this.nodeSet = nodeSet;
         this.unreportedHolders.addAll(unreportedHolders);
-        routed.forEach(pod -> lastRenewalNanos.put(pod, now));
+        routedHolders.forEach(pod -> lastRenewalSeenNanosByPod.put(pod, now));
     }
 
     /**
@@ -129,7 +129,7 @@ final class ClaimTracker {
      *
      * @param slots how many holders or shards the lock has
      */
-    synchronized LockHolders compare(LockHolders pods, Duration lease, int slots) {
+    synchronized LockHolders updateAndCheckReports(LockHolders pods, Duration lease, int slots) {
         Set<ReportedClaim> claims = pods.leases().stream()
                 // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
                 .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MOST_SHARDS)
@@ -138,22 +138,22 @@ final class ClaimTracker {
         Map<String, PodReport> reportsByPod = new HashMap<>();
         for (Pod pod : pods.livePods()) {
             Map<Integer, Long> tokens = LockHolders.reportedTokens(pods.lock(), pod);
-            if (!isLeaving(pods.lock(), pod) && !tokens.containsValue(0L)) {
+            if (!isGivingUpLock(pods.lock(), pod) && !tokens.containsValue(0L)) {
                 reportsByPod.put(
                         pod.getMetadata().getName(),
                         new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
             }
         }
-        Map<String, PodReport> before = reportSnapshot.reportsByPod;
-        suspectedStaleClaims.keySet().retainAll(claims);
+        Map<String, PodReport> before = latestReports.reportsByPod;
+        confirmAtNanosBySuspectedClaim.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
         for (Set<String> names :
-                List.of(suspectedUnreportedLeases.keySet(), unreportedHolders, lastRenewalNanos.keySet())) {
+                List.of(suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastRenewalSeenNanosByPod.keySet())) {
             names.removeIf(pod -> !reportsByPod.containsKey(pod)
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
-        reportSnapshot = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
+        latestReports = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
         return pods.contradictedBy(
                 heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
                 unreportedHolders,
@@ -161,25 +161,25 @@ final class ClaimTracker {
     }
 
     private Set<String> renewingUnreportedHolders() {
-        return unreportedHolders.stream().filter(lastRenewalNanos::containsKey).collect(toUnmodifiableSet());
+        return unreportedHolders.stream().filter(lastRenewalSeenNanosByPod::containsKey).collect(toUnmodifiableSet());
     }
 
     /**
      * Forgets the observed renewals of unreported leases once they are older than a lease duration (at least {@link
-     * #MIN_RENEWAL_LIFETIME}), so that those pods lose their traffic. Returns whether the result of {@link #compare}
+     * #MIN_ROUTE_TTL_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether the result of {@link #updateAndCheckReports}
      * has changed.
      */
     synchronized boolean expireRenewals(long now) {
-        return lastRenewalNanos
+        return lastRenewalSeenNanosByPod
                 .values()
-                .removeIf(at -> now - at >= maxNanos(MIN_RENEWAL_LIFETIME, reportSnapshot.leaseDuration));
+                .removeIf(at -> now - at >= maxNanos(MIN_ROUTE_TTL_AFTER_RENEWAL, latestReports.leaseDuration));
     }
 
     /**
      * Whether the pod is terminating or reports {@code NotHeld}. Such a pod leaves the Service at once but keeps its
      * lease until its application has stopped, so it is not expected to report the lease.
      */
-    private static boolean isLeaving(String lock, Pod pod) {
+    private static boolean isGivingUpLock(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() != null
                 || LockHolders.condition(lock, pod)
                         .filter(it -> ConditionReasons.NOT_HELD.equals(it.getReason()))
@@ -195,17 +195,17 @@ final class ClaimTracker {
             return true;
         }
         long last = lastReadStartNanos.get();
-        long interval = maxNanos(MIN_READ_INTERVAL, reportSnapshot.leaseDuration.dividedBy(2));
-        long offset = Math.floorMod(nodeSet.set().hashCode() * 1_000_003L, interval);
+        long interval = maxNanos(MIN_READ_INTERVAL, latestReports.leaseDuration.dividedBy(2));
+        long offset = Math.floorMod(nodeSet.nodeSetId().hashCode() * 1_000_003L, interval);
         return Math.floorDiv(now + offset, interval) != Math.floorDiv(last + offset, interval)
-                || ((!suspectedStaleClaims.isEmpty() || !suspectedUnreportedLeases.isEmpty())
-                        && hasGraceEnded(last, now));
+                || ((!confirmAtNanosBySuspectedClaim.isEmpty() || !suspectedUnreportedLeasesByPod.isEmpty())
+                        && hasGracePeriodEndedBetween(last, now));
     }
 
-    private boolean hasGraceEnded(long after, long now) {
+    private boolean hasGracePeriodEndedBetween(long after, long now) {
         return Stream.concat(
-                        suspectedStaleClaims.values().stream(),
-                        suspectedUnreportedLeases.values().stream().map(UnreportedLease::confirmAtNanos))
+                        confirmAtNanosBySuspectedClaim.values().stream(),
+                        suspectedUnreportedLeasesByPod.values().stream().map(UnreportedLease::confirmAtNanos))
                 .anyMatch(due -> due > after && due <= now);
     }
 
@@ -215,22 +215,22 @@ final class ClaimTracker {
      */
     synchronized ReportSnapshot beginRead(long now) {
         lastReadStartNanos = Optional.of(now);
-        return reportSnapshot;
+        return latestReports;
     }
 
     /**
      * Processes the result of a read that reached a quorum.
      *
      * @param before the result of {@link #beginRead}
-     * @return whether the result of {@link #compare} has changed
+     * @return whether the result of {@link #updateAndCheckReports} has changed
      */
     synchronized boolean completeRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
         for (ReportedClaim claim : before.claims) {
-            if (!reportSnapshot.claims.contains(claim) || !stored.hasEnded(claim.slot, claim.pod, claim.token)) {
-                suspectedStaleClaims.remove(claim);
-            } else if (suspectedStaleClaims.computeIfAbsent(
+            if (!latestReports.claims.contains(claim) || !stored.hasEnded(claim.slot, claim.pod, claim.token)) {
+                confirmAtNanosBySuspectedClaim.remove(claim);
+            } else if (confirmAtNanosBySuspectedClaim.computeIfAbsent(
                             claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration))
                     <= began) {
                 hasChanged |= confirmedStaleClaims.add(claim);
@@ -239,20 +239,20 @@ final class ClaimTracker {
 
         Map<String, Long> unreported = findUnreportedLeases(before, stored);
         Set<String> renewed = renewingUnreportedHolders();
-        suspectedUnreportedLeases.keySet().retainAll(unreported.keySet());
-        lastRenewalNanos.keySet().retainAll(unreported.keySet());
+        suspectedUnreportedLeasesByPod.keySet().retainAll(unreported.keySet());
+        lastRenewalSeenNanosByPod.keySet().retainAll(unreported.keySet());
         hasChanged |= unreportedHolders.retainAll(unreported.keySet());
         // Wait at least half a lease duration. A live holder renews three times per lease duration, so the confirming
         // read will see a renewal.
         long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, before.leaseDuration.dividedBy(2));
         for (var pod : unreported.entrySet()) {
             UnreportedLease last =
-                    suspectedUnreportedLeases.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
-            suspectedUnreportedLeases.put(pod.getKey(), new UnreportedLease(last.confirmAtNanos, pod.getValue()));
+                    suspectedUnreportedLeasesByPod.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
+            suspectedUnreportedLeasesByPod.put(pod.getKey(), new UnreportedLease(last.confirmAtNanos, pod.getValue()));
             if (last.sequenceNumberSum != pod.getValue()) {
-                lastRenewalNanos.put(pod.getKey(), now);
+                lastRenewalSeenNanosByPod.put(pod.getKey(), now);
             }
-            if (last.confirmAtNanos <= began && lastRenewalNanos.containsKey(pod.getKey())) {
+            if (last.confirmAtNanos <= began && lastRenewalSeenNanosByPod.containsKey(pod.getKey())) {
                 hasChanged |= unreportedHolders.add(pod.getKey());
             }
         }
@@ -272,8 +272,8 @@ final class ClaimTracker {
             String pod = lease.map(it -> podsByHolder.get(it.holder())).orElse("");
             PodReport report = before.reportsByPod.get(pod);
             if (report != null
-                    && report.equals(reportSnapshot.reportsByPod.get(pod))
-                    && !report.tokens.containsKey(slot)) {
+                    && report.equals(latestReports.reportsByPod.get(pod))
+                    && !report.tokensBySlot.containsKey(slot)) {
                 unreported.merge(pod, lease.orElseThrow().renewalSequence(), Long::sum);
             }
         }

@@ -58,9 +58,9 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * The verification state of each lock. It is empty except on the operator's leader, because only the leader
      * reconciles.
      */
-    private final Map<ResourceID, ClaimTracker> trackers = new ConcurrentHashMap<>();
+    private final Map<ResourceID, ClaimTracker> trackersByLock = new ConcurrentHashMap<>();
 
-    private final Set<ResourceID> setsBeingRead = ConcurrentHashMap.newKeySet();
+    private final Set<ResourceID> nodeSetsBeingRead = ConcurrentHashMap.newKeySet();
 
     private record PendingRead(ResourceID lock, ClaimTracker tracker, ClaimTracker.ReportSnapshot reports) {}
 
@@ -89,14 +89,14 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      *
      * @param slots how many holders or shards the lock has
      */
-    LockHolders check(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
+    LockHolders checkClaims(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
-        LockHolders rest = applyRecordedResults(lock, pods);
+        LockHolders rest = applyEarlierCheckResults(lock, pods);
         if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
-            trackers.remove(id);
+            trackersByLock.remove(id);
             return rest.contradictedBy(_ -> false, Set.of(), Set.of());
         }
-        ClaimTracker tracker = trackers.get(id);
+        ClaimTracker tracker = trackersByLock.get(id);
         if (tracker == null || !tracker.nodeSet.equals(used.get())) {
             tracker = new ClaimTracker(
                     used.get(),
@@ -104,8 +104,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                     rest.renewingUnreportedHolders(),
                     nanoClock.getAsLong());
         }
-        LockHolders checked = tracker.compare(rest, lock.getSpec().leaseDuration(), slots);
-        trackers.put(id, tracker);
+        LockHolders checked = tracker.updateAndCheckReports(rest, lock.getSpec().leaseDuration(), slots);
+        trackersByLock.put(id, tracker);
         scheduler.start();
         return checked;
     }
@@ -116,29 +116,29 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * holder if the status lists it as not reporting and it has the holder label, because it got that label when Redis
      * showed it as the holder.
      */
-    static LockHolders applyRecordedResults(DistributedLock lock, LockHolders pods) {
+    static LockHolders applyEarlierCheckResults(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lock())))
                 .filter(pod -> LockHolders.reportedTokens(pods.lock(), pod).isEmpty())
                 .isEmpty());
-        return pods.contradictedBy(heldLease -> TermEndReasons.wasContradicted(lock, heldLease), routed, routed);
+        return pods.contradictedBy(heldLease -> TermEndReasons.historyShowsLeaseEndedOnRedis(lock, heldLease), routed, routed);
     }
 
     private void startDueReads() {
         long now = nanoClock.getAsLong();
         Map<ResourceID, List<ResourceID>> dueBySet = new HashMap<>();
-        trackers.forEach((lock, tracker) -> {
+        trackersByLock.forEach((lock, tracker) -> {
             if (tracker.expireRenewals(now) && isRunning()) {
                 propagateEvent(lock);
             }
             if (tracker.isReadDue(now)) {
-                dueBySet.computeIfAbsent(tracker.nodeSet.set(), _ -> new ArrayList<>())
+                dueBySet.computeIfAbsent(tracker.nodeSet.nodeSetId(), _ -> new ArrayList<>())
                         .add(lock);
             }
         });
         dueBySet.forEach((set, locks) -> {
-            if (setsBeingRead.add(set)) {
+            if (nodeSetsBeingRead.add(set)) {
                 Thread.ofVirtual().name("claim-reading").start(() -> readInBatches(set, locks));
             }
         });
@@ -149,12 +149,12 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
             List<PendingRead> pendingReads = new ArrayList<>();
             int slots = 0;
             for (ResourceID lock : locks) {
-                ClaimTracker tracker = trackers.get(lock);
-                if (tracker == null || !tracker.nodeSet.set().equals(set)) {
+                ClaimTracker tracker = trackersByLock.get(lock);
+                if (tracker == null || !tracker.nodeSet.nodeSetId().equals(set)) {
                     continue;
                 }
                 if (!lockExists.test(lock)) {
-                    trackers.remove(lock, tracker);
+                    trackersByLock.remove(lock, tracker);
                     continue;
                 }
                 pendingReads.add(new PendingRead(lock, tracker, tracker.beginRead(nanoClock.getAsLong())));
@@ -180,7 +180,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                         .log("the check of the pods' claims has failed unexpectedly; the operator tries again");
             }
         } finally {
-            setsBeingRead.remove(set);
+            nodeSetsBeingRead.remove(set);
         }
     }
 

@@ -35,9 +35,9 @@ import java.util.stream.Stream;
  *   <li>Pods lack the readiness gate.
  * </ul>
  *
- * @param pods the value of {@code status.degradedPods}
+ * @param affectedPods the value of {@code status.degradedPods}
  */
-record DegradedCondition(String reason, String message, List<String> pods) {
+record DegradedCondition(String reason, String message, List<String> affectedPods) {
     private static final String REASON_RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final String REASON_POD_NOT_REPORTING = "PodNotReporting";
 
@@ -50,7 +50,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
     DegradedCondition {
-        pods = pods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
+        affectedPods = affectedPods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
     }
 
     /** Creates a condition for a problem that concerns no particular pods. */
@@ -65,7 +65,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
         List<String> withoutLock = pods.livePods().stream()
-                .filter(pod -> SuspendedCondition.mustKeepLocks(pod)
+                .filter(pod -> SuspendedCondition.wouldKeepRunningWithoutLock(pod)
                         && pod.getMetadata().getDeletionTimestamp() == null)
                 .filter(pod -> whenHeldContainerStatuses(pod).anyMatch(LockHolders::isRunning)
                         && !pods.holderPods().contains(pod))
@@ -145,7 +145,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
         List<String> listed = status.degradedPods();
         return status.conditions().stream()
                 .filter(condition -> REASON_POD_NOT_REPORTING.equals(condition.getReason()))
-                .flatMap(condition -> listed == null ? namesInMessage(condition.getMessage()) : listed.stream())
+                .flatMap(condition -> listed == null ? podNamesInMessage(condition.getMessage()) : listed.stream())
                 .collect(Collectors.toSet());
     }
 
@@ -153,7 +153,7 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      * Parses the pod names from a {@code PodNotReporting} message. This fallback is for version 0.0.6, which writes no
      * {@code degradedPods} and whose CRD prunes that field.
      */
-    private static Stream<String> namesInMessage(String message) {
+    private static Stream<String> podNamesInMessage(String message) {
         return message.startsWith(NOT_REPORTING_MESSAGE_PREFIX)
                 ? Stream.of(message.substring(NOT_REPORTING_MESSAGE_PREFIX.length())
                         .split(";| and ", 2)[0]
@@ -166,11 +166,11 @@ record DegradedCondition(String reason, String message, List<String> pods) {
      *
      * @param lock the lock with its previous status
      */
-    void recordEventIfNewPods(EventRecorder events, DistributedLock lock) {
+    void recordEventForNewNonReportingPods(EventRecorder events, DistributedLock lock) {
         // Compare only the first few pods, which the condition's message names. An older CRD prunes degradedPods, so
         // the remaining pods would seem new in every reconciliation.
         if (reason.equals(REASON_POD_NOT_REPORTING)
-                && !pods.stream()
+                && !affectedPods.stream()
                         .limit(ShardStatus.MAX_LISTED_PODS)
                         .allMatch(podsListedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);

@@ -43,12 +43,12 @@ public final class EndpointSync {
     private final Controller<DistributedLock> lockController;
     private final LockReconciler reconciler;
     /** The resource versions of each lock's pods at its last successful sync, by lock uid. */
-    private final Map<String, Set<String>> syncedPodVersions = new HashMap<>();
+    private final Map<String, Set<String>> syncedPodVersionsByLockUid = new HashMap<>();
     /**
      * The number of consecutive failed syncs, by lock uid. Failing locks go last, so that they do not starve the
      * others.
      */
-    private final Map<String, Integer> failureCounts = new HashMap<>();
+    private final Map<String, Integer> failureCountsByLockUid = new HashMap<>();
 
     /**
      * A lock whose pods have changed since its last sync.
@@ -87,7 +87,7 @@ public final class EndpointSync {
                 .filter(lock -> lock.getSpec().mode() != Mode.Shards)
                 .flatMap(lock -> detectChange(lock).stream())
                 .sorted(Comparator.comparing(
-                                (ChangedLock changedLock) -> failureCounts.getOrDefault(changedLock.uid(), 0))
+                                (ChangedLock changedLock) -> failureCountsByLockUid.getOrDefault(changedLock.uid(), 0))
                         .thenComparing(changedLock -> !changedLock.hasHolderChanged))
                 .limit(BATCH_SIZE)
                 .toList();
@@ -102,10 +102,10 @@ public final class EndpointSync {
         for (int i = 0; i < changes.size(); i++) {
             ChangedLock changedLock = changes.get(i);
             if (results.get(i).resultNow()) {
-                syncedPodVersions.put(changedLock.uid(), changedLock.podVersions);
-                failureCounts.remove(changedLock.uid());
+                syncedPodVersionsByLockUid.put(changedLock.uid(), changedLock.podVersions);
+                failureCountsByLockUid.remove(changedLock.uid());
             } else {
-                failureCounts.merge(changedLock.uid(), 1, Integer::sum);
+                failureCountsByLockUid.merge(changedLock.uid(), 1, Integer::sum);
                 allSucceeded = false;
             }
         }
@@ -115,9 +115,9 @@ public final class EndpointSync {
     /** Detects a change of the lock's pods since its last sync. Empty if there is none. */
     private Optional<ChangedLock> detectChange(DistributedLock lock) {
         String name = lock.getMetadata().getName();
-        List<Pod> pods = context(lock).getSecondaryResourcesAsStream(Pod.class).toList();
+        List<Pod> pods = reconcileContextFor(lock).getSecondaryResourcesAsStream(Pod.class).toList();
         Set<String> podVersions = podVersions(pods.stream());
-        if (podVersions.equals(syncedPodVersions.get(lock.getMetadata().getUid()))) {
+        if (podVersions.equals(syncedPodVersionsByLockUid.get(lock.getMetadata().getUid()))) {
             return Optional.empty();
         }
         Set<String> labelled = podVersions(
@@ -132,7 +132,7 @@ public final class EndpointSync {
 
     private boolean syncLock(DistributedLock lock) {
         try {
-            reconciler.syncEndpoints(lock, context(lock));
+            reconciler.syncEndpoints(lock, reconcileContextFor(lock));
             return true;
         } catch (RuntimeException e) {
             log.atWarn()
@@ -144,7 +144,7 @@ public final class EndpointSync {
         }
     }
 
-    private Context<DistributedLock> context(DistributedLock lock) {
+    private Context<DistributedLock> reconcileContextFor(DistributedLock lock) {
         return new DefaultContext<>(null, lockController, lock, false, false);
     }
 }

@@ -16,9 +16,9 @@ import java.util.Optional;
 record HolderStatus(
         DistributedLock lock,
         LockHolders pods,
-        CrossClusterStatus across,
+        CrossClusterStatus crossClusterStatus,
         PauseController.PauseStatus pauseStatus,
-        Optional<PreferredCondition> preferred,
+        Optional<PreferredCondition> preferredCondition,
         Optional<DegradedCondition> degraded)
         implements ModeSpecificStatus {
 
@@ -30,14 +30,14 @@ record HolderStatus(
                 .map(heldLease -> new Holder(
                         heldLease.pod().getMetadata().getName(),
                         heldLease.pod().getMetadata().getUid(),
-                        hasSlots() ? heldLease.slot() : null,
+                        hasMultipleSlots() ? heldLease.slot() : null,
                         heldLease.token(),
                         heldLease.since(),
-                        across.cluster().orElse(null)))
+                        crossClusterStatus.cluster().orElse(null)))
                 .toList();
     }
 
-    private boolean hasSlots() {
+    private boolean hasMultipleSlots() {
         return lock.getSpec().holders() > 1 || pods.leases().size() > 1;
     }
 
@@ -52,7 +52,7 @@ record HolderStatus(
 
     @Override
     public void setHolderConditions(Conditions conditions) {
-        Optional<Holder> elsewhere = across.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
+        Optional<Holder> elsewhere = crossClusterStatus.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
         } else if (pods.leases().isEmpty()) {
@@ -63,9 +63,9 @@ record HolderStatus(
                     "Held",
                     true,
                     "Held",
-                    hasSlots() ? slots : describeHolder(holders().getFirst()));
+                    hasMultipleSlots() ? slots : describeHolder(holders().getFirst()));
         }
-        preferred.ifPresent(it -> it.addTo(conditions));
+        preferredCondition.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
         if (lock.getSpec().handOverTimeout() != null) {
             HandOverTimeoutCondition.addTo(conditions, pods, "handOverTimeout");
@@ -89,7 +89,7 @@ record HolderStatus(
 
     @Override
     public void afterWrite(EventRecorder events, HolderChanges holderChanges) {
-        degraded.ifPresent(it -> it.recordEventIfNewPods(events, lock));
+        degraded.ifPresent(it -> it.recordEventForNewNonReportingPods(events, lock));
     }
 
     private static String describeHolder(Holder holder) {
@@ -101,9 +101,9 @@ record HolderStatus(
         if (!pods.podsWithStaleReports().isEmpty()) {
             return "no pod reports a lease that is valid; see the condition Degraded";
         }
-        if (across.isPausedByOtherCluster()) {
+        if (crossClusterStatus.isPausedByOtherCluster()) {
             return "no pod holds the lock, because it has spec.suspend in cluster "
-                    + String.join(" and ", across.pausingClusters());
+                    + String.join(" and ", crossClusterStatus.pausingClusters());
         }
         if (lock.getSpec().suspends()) {
             return "no pod holds the lock, because it has spec.suspend";

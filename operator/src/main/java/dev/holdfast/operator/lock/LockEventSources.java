@@ -65,7 +65,7 @@ final class LockEventSources {
                         .getPrimaryCache()
                         .get(lock)
                         .isPresent(),
-                set -> nodeSets().get(set));
+                set -> nodeSetCache().get(set));
         this.cordonedNodes = new CordonedNodeEventSource(client, wallClock, nanoClock, this::locksOnKubernetesNode);
         this.nodeSetSettings = nodeSets;
         this.nodeSetSelector = nodeSetSelector;
@@ -96,7 +96,7 @@ final class LockEventSources {
                         .withNamespaces(namespaces)
                         .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksAffectedByNodeSet(set, context))
-                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetOf(lock)))
+                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetIdOf(lock)))
                         .build(),
                 context);
         nodeSetInformer = sets;
@@ -111,11 +111,11 @@ final class LockEventSources {
     }
 
     /** The cache of node sets. Call it only after {@link #prepare}. */
-    ResourceCache<RedisNodeSet> nodeSets() {
+    ResourceCache<RedisNodeSet> nodeSetCache() {
         return Objects.requireNonNull(nodeSetInformer);
     }
 
-    Stream<Pod> pods() {
+    Stream<Pod> cachedPods() {
         InformerEventSource<Pod, DistributedLock> cache = podInformer;
         return cache == null || !cache.isRunning() ? Stream.empty() : cache.list();
     }
@@ -146,7 +146,7 @@ final class LockEventSources {
     }
 
     private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {
-        return pods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName()))
+        return cachedPods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName()))
                 .flatMap(pod -> locksOf(pod).stream());
     }
 
@@ -159,7 +159,7 @@ final class LockEventSources {
     private Set<ResourceID> locksAffectedByNodeSet(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
         boolean isShared = !NodeSetNames.sharingClusterNames(set).isEmpty();
         return context.getPrimaryCache()
-                .list(lock -> nodeSetSelector.nodeSetOf(lock).equals(ResourceID.fromResource(set))
+                .list(lock -> nodeSetSelector.nodeSetIdOf(lock).equals(ResourceID.fromResource(set))
                         || (isShared
                                 && lock.getMetadata()
                                         .getNamespace()

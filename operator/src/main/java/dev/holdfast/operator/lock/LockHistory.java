@@ -36,14 +36,14 @@ final class LockHistory {
      * @param previousHolders the holders in the previous status
      * @param holders the current holders
      */
-    static List<Turn> next(
+    static List<Turn> nextHistory(
             List<Turn> before, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
         LockHistory history = new LockHistory(before, previousHolders, endReasons);
         if (before.isEmpty()) {
-            history.startTerms(previousHolders); // An older operator writes holders, but no history.
+            history.recordTermStarts(previousHolders); // An older operator writes holders, but no history.
         }
-        history.startTerms(holders);
-        history.endTerms(holders);
+        history.recordTermStarts(holders);
+        history.recordTermEnds(holders);
         history.trim();
         return List.copyOf(history.terms);
     }
@@ -51,9 +51,9 @@ final class LockHistory {
     /**
      * Returns the holders that have newly acquired the lock, which means that no earlier status has shown their lease.
      * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. See
-     * {@link #next} for the parameters.
+     * {@link #nextHistory} for the parameters.
      */
-    static List<Holder> acquisitions(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
+    static List<Holder> newlyAcquiredHolders(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
                 .filter(current -> previousHolders.stream().noneMatch(old -> isTermOf(current, runningTerm(old, ""))))
                 .filter(current -> !isRecorded(current, before))
@@ -65,16 +65,16 @@ final class LockHistory {
         return holder.fencingToken() != 0 && terms.stream().anyMatch(term -> isTermOf(holder, term));
     }
 
-    private void startTerms(List<Holder> holders) {
+    private void recordTermStarts(List<Holder> holders) {
         int slots = endReasons.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
         holders.stream()
                 // Skip out-of-range slots, because a pod can report any slot number.
                 .filter(holder -> slotOrZero(holder.slot()) < slots)
                 .sorted(Comparator.comparing(holder -> endReasons.parseTimeOrNow(holder.since())))
-                .forEach(this::startTerms);
+                .forEach(this::recordTermStarts);
     }
 
-    private void startTerms(Holder holder) {
+    private void recordTermStarts(Holder holder) {
         int last = lastTermIndexInSlot(slotOrZero(holder.slot()));
         if (last >= 0 && isTermOf(holder, terms.get(last))) {
             // The term continues. It may have appeared to end before a restarted sidecar resumed the lease.
@@ -88,7 +88,7 @@ final class LockHistory {
         if (last >= 0) {
             Turn previous = terms.get(last);
             if (previous.ended() == null) {
-                previous = endReasons.endTerm(previous, holderOf(previous), Optional.of(since));
+                previous = endReasons.endTerm(previous, previousHolderOf(previous), Optional.of(since));
                 terms.set(last, previous);
             }
             // The terms of a slot must not overlap, even if the clocks of two Kubernetes nodes differ.
@@ -98,14 +98,14 @@ final class LockHistory {
         terms.add(runningTerm(holder, since.toString()));
     }
 
-    private void endTerms(List<Holder> holders) {
+    private void recordTermEnds(List<Holder> holders) {
         terms.replaceAll(term -> {
             if (term.ended() != null) {
                 return endReasons.reviseIfReleaseReported(term);
             }
             return holders.stream().anyMatch(holder -> isTermOf(holder, term))
                     ? term
-                    : endReasons.endTerm(term, holderOf(term), Optional.empty());
+                    : endReasons.endTerm(term, previousHolderOf(term), Optional.empty());
         });
     }
 
@@ -116,7 +116,7 @@ final class LockHistory {
      */
     private void trim() {
         List<Turn> ended = terms.stream()
-                .filter(term -> term.ended() != null && !endReasons.isContradicted(term))
+                .filter(term -> term.ended() != null && !endReasons.isContradictedByRedis(term))
                 .sorted(Comparator.comparing(term -> endReasons.parseTimeOrNow(term.until())))
                 .toList();
         int kept = endReasons.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;
@@ -132,7 +132,7 @@ final class LockHistory {
         return index;
     }
 
-    private Optional<Holder> holderOf(Turn term) {
+    private Optional<Holder> previousHolderOf(Turn term) {
         return previousHolders.stream().filter(holder -> isTermOf(holder, term)).findAny();
     }
 

@@ -56,7 +56,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private final LockEventSources eventSources;
     private final ResourceCounter<DistributedLock> locksWithoutWorker;
-    private final ResourceCounter<DistributedLock> locksWithUnguardedPods =
+    private final ResourceCounter<DistributedLock> locksWithPodsRunningWithoutLock =
             new ResourceCounter<>(DegradedCondition::statusShowsPodsWithoutLock);
     private final LockReconciliation.Dependencies dependencies;
     private final WatchTracker watchTracker;
@@ -67,8 +67,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * @param wallClock for the timestamps in a status
      * @param nanoClock monotonic, in nanoseconds
      * @param watchTracker tracks which caches are current
-     * @param nodeSets the settings of the node sets
-     * @param clusterNodes returns the Redis nodes that a namespace uses in the cluster-wide node set; may block
+     * @param nodeSetSettings the settings of the node sets
+     * @param clusterRedisNodesLookup returns the Redis nodes that a namespace uses in the cluster-wide node set; may block
      * @param extendQuarantine makes the quarantine of restarted Redis nodes long enough for the leases of both the old
      *     and the new Secret of a lock. It is called before the Secret changes, with the uid of the namespace's logical
      *     set in the cluster-wide node set; may block
@@ -81,8 +81,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             Clock wallClock,
             LongSupplier nanoClock,
             WatchTracker watchTracker,
-            NodeSetSettings nodeSets,
-            Function<String, NodeSetResolution> clusterNodes,
+            NodeSetSettings nodeSetSettings,
+            Function<String, NodeSetResolution> clusterRedisNodesLookup,
             BiConsumer<String, List<Secret>> extendQuarantine,
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             LockAdmin lockAdmin,
@@ -93,11 +93,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         PodPatches patches = new PodPatches(client, wallClock);
         NodeSetSelector choice = new NodeSetSelector(
                 client,
-                nodeSets,
-                clusterNodes,
+                nodeSetSettings,
+                clusterRedisNodesLookup,
                 sharedSets,
                 new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)));
-        this.eventSources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, lockAdmin);
+        this.eventSources = new LockEventSources(client, wallClock, nanoClock, nodeSetSettings, choice, sharedSets, lockAdmin);
         this.locksWithoutWorker = new ResourceCounter<>(eventSources::hasHolderWithoutWorker);
         this.dependencies = new LockReconciliation.Dependencies(
                 wallClock,
@@ -106,10 +106,10 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 new ShardMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)),
                 new PauseController(lockAdmin, patches, nanoClock),
                 lockAdmin,
-                nodeSets,
+                nodeSetSettings,
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
-                new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine, nodeSets.sidecarImage()),
+                new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine, nodeSetSettings.sidecarImage()),
                 new HandoverRequester(
                         client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),
@@ -141,14 +141,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * The number of locks with a {@code WhenHeld} pod that runs without holding the lock. It is 0 on a standby replica
      * of the operator.
      */
-    public int countLocksWithUnguardedPods() {
-        return locksWithUnguardedPods.count();
+    public int countLocksWithPodsRunningWithoutLock() {
+        return locksWithPodsRunningWithoutLock.count();
     }
 
     /** The number of pods that name a lock but run without their sidecar. */
     public int countPodsWithoutSidecar() {
         return Math.toIntExact(eventSources
-                .pods()
+                .cachedPods()
                 .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
                 .count());
     }
@@ -157,17 +157,17 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
         locksWithoutWorker.setSource(context.getPrimaryCache()::list);
-        locksWithUnguardedPods.setSource(context.getPrimaryCache()::list);
+        locksWithPodsRunningWithoutLock.setSource(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         LockReconciliation steps = new LockReconciliation(dependencies, lock, context);
         return DeletionErrors.runIgnoringDeletion(
                 context.getClient(),
                 lock,
                 () -> watchTracker.areCurrent()
-                        ? steps.run(eventSources.nodeSets())
+                        ? steps.run(eventSources.nodeSetCache())
                                 .map(done::rescheduleAfter)
                                 .orElse(done)
-                        : done.rescheduleAfter(steps.runWithStaleCaches(eventSources.nodeSets())));
+                        : done.rescheduleAfter(steps.runWithStaleCaches(eventSources.nodeSetCache())));
     }
 
     /**
@@ -177,27 +177,27 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * keeps that traffic.
      */
     void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = ClaimVerifier.applyRecordedResults(
+        LockHolders holders = ClaimVerifier.applyEarlierCheckResults(
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
-        dependencies.objects().withdrawStaleClaims(holders, errors);
+        dependencies.resourceApplier().withdrawStaleClaims(holders, errors);
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     lock.getSpec(), holders, Set.of(), dependencies.wallClock().instant());
-            dependencies.objects().updateEndpointsAndLabels(lock, holders, routing.targetPods(), errors, context);
+            dependencies.resourceApplier().updateEndpointsAndLabels(lock, holders, routing.trafficTargets(), errors, context);
         }
     }
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
         return Stream.concat(
-                        dependencies.objects().eventSources(context).stream(), eventSources.prepare(context).stream())
+                        dependencies.resourceApplier().eventSources(context).stream(), eventSources.prepare(context).stream())
                 .toList();
     }
 
     /** The cached pods that have a sidecar injected; none until the cache has synced. Thread-safe. */
     public Stream<Pod> cachedPods() {
-        return eventSources.pods();
+        return eventSources.cachedPods();
     }
 
     /**

@@ -68,17 +68,17 @@ final class LockReconciliation {
             NodeSetSelector nodeSetSelector,
             SharedSets sharedSets,
             ShardMigration shardMigration,
-            PauseController suspension,
+            PauseController pauseController,
             LockAdmin lockAdmin,
-            NodeSetSettings nodeSets,
+            NodeSetSettings nodeSetSettings,
             ClaimVerifier claimVerifier,
             TerminatedPodLeases terminatedPodLeases,
-            LockResourceApplier objects,
-            HandoverRequester handover,
-            TrafficRouter traffic,
+            LockResourceApplier resourceApplier,
+            HandoverRequester handoverRequester,
+            TrafficRouter trafficRouter,
             VolumeRefresher volumeRefresher,
             OutageTimers outageTimers,
-            LockStatusWriter status,
+            LockStatusWriter statusWriter,
             WaitingPodNotifier waitingPodNotifier) {}
 
     private final Dependencies dependencies;
@@ -86,16 +86,16 @@ final class LockReconciliation {
     private final String name;
     private final Context<DistributedLock> context;
     private final Optional<RedisNodeSet> nodeSet;
-    private final Optional<Secret> secret;
+    private final Optional<Secret> configurationSecret;
 
     /** The lock file in the Secret, which is the configuration that the lock's sidecars read last. */
-    private final Optional<String> configuration;
+    private final Optional<String> currentConfiguration;
 
     /**
      * The lock file in the Secret, but empty if the Secret has no owner reference, as after a restore from a backup. A
      * restored lock is thus treated as new, and must pass the multi-cluster checks of {@link SharingRules} again.
      */
-    private final Optional<String> ownedConfiguration;
+    private final Optional<String> configurationUnlessOrphaned;
 
     /** The state of the lock on a node set that clusters share. Empty if none is known. */
     private final Optional<SharedLock> sharedLock;
@@ -111,76 +111,76 @@ final class LockReconciliation {
         this.name = lock.getMetadata().getName();
         this.context = context;
         this.nodeSet = context.getSecondaryResource(RedisNodeSet.class);
-        this.secret = context.getSecondaryResourcesAsStream(Secret.class)
+        this.configurationSecret = context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
                 .findAny();
-        this.configuration = secret.map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
+        this.currentConfiguration = configurationSecret.map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
                 .filter(text -> !text.isEmpty());
-        this.ownedConfiguration = secret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : configuration;
+        this.configurationUnlessOrphaned = configurationSecret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : currentConfiguration;
         this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.findLock(it, name));
     }
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
-    Optional<Duration> run(ResourceCache<RedisNodeSet> knownSets) {
-        Optional<Waiting> sharedSetNotNamed =
-                dependencies.nodeSetSelector.checkSharedSetIsNamed(lock, ownedConfiguration.isEmpty(), knownSets);
+    Optional<Duration> run(ResourceCache<RedisNodeSet> nodeSetCache) {
+        Optional<Waiting> missingSharedSetReference =
+                dependencies.nodeSetSelector.checkLockNamesSharedSet(lock, configurationUnlessOrphaned.isEmpty(), nodeSetCache);
         LockHolders earlier = LockHolders.of(name, cachedPods());
-        LockLayout lockLayout = chooseLayout(earlier, sharedSetNotNamed);
+        LockLayout lockLayout = chooseNodesAndShardCount(earlier, missingSharedSetReference);
         if (LockReconciler.isMigrating(lock) && !lockLayout.isMigrating()) {
             // Before a migration completes, list the pods from the API server. Even a current cache can lack the newest
             // pod, which could become a second holder with the old configuration.
-            lockLayout = chooseLayout(LockHolders.of(name, listPodsFromApiServer()), sharedSetNotNamed);
+            lockLayout = chooseNodesAndShardCount(LockHolders.of(name, listPodsFromApiServer()), missingSharedSetReference);
         }
         NodeSetResolution nodes = lockLayout.nodes();
         releaseLeasesOfTerminatedPods(nodes);
         boolean isPaused = lock.getSpec().suspends() || lockLayout.resize().requiresPause();
-        Optional<PauseState> pause = dependencies.suspension.advancePause(lock, isPaused, nodeSet, nodes, earlier);
+        Optional<PauseState> pause = dependencies.pauseController.advancePause(lock, isPaused, nodeSet, nodes, earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
             // The sidecars rebalance shards by themselves. A lock with shards has no Service, and clusters cannot share
             // it.
             LockLayout effectiveLayout =
                     pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
             LockHolders owners = checkClaims(
-                    ShardClaims.of(lock, effectiveLayout.shards(), cachedPods()),
-                    effectiveLayout.shards(),
+                    ShardClaims.of(lock, effectiveLayout.shardCount(), cachedPods()),
+                    effectiveLayout.shardCount(),
                     nodes,
-                    knownSets);
-            CrossClusterStatus across =
-                    CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, sharedSetNotNamed);
-            applyObjects(effectiveLayout, owners, across);
+                    nodeSetCache);
+            CrossClusterStatus crossClusterStatus =
+                    CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, missingSharedSetReference);
+            applyKubernetesObjects(effectiveLayout, owners, crossClusterStatus);
             pause.ifPresent(
-                    it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.suspension.withdrawExpiredShards(it, owners)));
+                    it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.pauseController.withdrawExpiredShardClaims(it, owners)));
             refreshSidecarVolumes(
                     nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
             PauseController.PauseStatus pauseStatus =
-                    dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, owners);
+                    dependencies.pauseController.nextPauseStatus(lock, isPaused, nodes, pause, owners);
             boolean isWritten =
-                    writeStatus(nodes, owners, across, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
+                    writeStatus(nodes, owners, crossClusterStatus, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
             resumeUnlessPaused(nodes, owners, isPaused, pause, isWritten);
         } else {
-            LockHolders holders = readHolders(nodes, knownSets);
-            CrossClusterStatus across = CrossClusterStatus.of(
+            LockHolders holders = readHolders(nodes, nodeSetCache);
+            CrossClusterStatus crossClusterStatus = CrossClusterStatus.of(
                     lock,
                     dependencies.nodeSetSelector.clusterNameIfShared(nodeSet),
                     sharedLock,
                     holders,
-                    sharedSetNotNamed);
-            applyObjects(lockLayout, holders, across);
+                    missingSharedSetReference);
+            applyKubernetesObjects(lockLayout, holders, crossClusterStatus);
             routeTraffic(
                     holders,
                     unreachableMarker(nodes),
-                    across.remoteHolder().isEmpty()
+                    crossClusterStatus.remoteHolder().isEmpty()
                             && holders.isHandoverInProgress(lock, dependencies.wallClock.instant()));
-            Succession succession = dependencies.handover.plan(lock, holders, errors);
-            Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, pause);
+            Succession succession = dependencies.handoverRequester.plan(lock, holders, errors);
+            Optional<PreferredCondition> preferred = reconcileHandovers(succession, crossClusterStatus, pause);
             refreshSidecarVolumes(
                     nodes,
-                    () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, across.isPausedByOtherCluster()));
+                    () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, crossClusterStatus.isPausedByOtherCluster()));
             PauseController.PauseStatus pauseStatus =
-                    dependencies.suspension.nextStatus(lock, isPaused, nodes, pause, holders);
+                    dependencies.pauseController.nextPauseStatus(lock, isPaused, nodes, pause, holders);
             HolderStatus status = new HolderStatus(
-                    lock, holders, across, pauseStatus, preferred, degradedCondition(succession, across));
-            boolean isWritten = writeStatus(nodes, holders, across, status);
+                    lock, holders, crossClusterStatus, pauseStatus, preferred, degradedCondition(succession, crossClusterStatus));
+            boolean isWritten = writeStatus(nodes, holders, crossClusterStatus, status);
             notifyWaitingPods(holders);
             resumeUnlessPaused(nodes, holders, isPaused, pause, isWritten);
         }
@@ -193,48 +193,48 @@ final class LockReconciliation {
      * WatchTracker.canRoute} checks, and uses the last known Redis nodes. Returns the delay until the next
      * reconciliation.
      */
-    Duration runWithStaleCaches(ResourceCache<RedisNodeSet> knownSets) {
+    Duration runWithStaleCaches(ResourceCache<RedisNodeSet> nodeSetCache) {
         NodeSetResolution unknown = new Waiting("Unknown", "a cache is stale");
         Integer shards = lock.getStatus() == null ? null : lock.getStatus().shards();
         if (lock.getSpec().mode() == Mode.Leader) {
-            LockHolders holders = readHolders(unknown, knownSets);
-            CrossClusterStatus across = CrossClusterStatus.of(
+            LockHolders holders = readHolders(unknown, nodeSetCache);
+            CrossClusterStatus crossClusterStatus = CrossClusterStatus.of(
                     lock,
                     dependencies.nodeSetSelector.clusterNameIfShared(nodeSet),
                     sharedLock,
                     holders,
                     Optional.empty());
-            dependencies.objects.withdrawStaleClaims(holders, errors);
+            dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
             routeTraffic(holders, Optional.empty(), false);
-            Succession succession = dependencies.handover.plan(lock, holders, errors);
-            Optional<PreferredCondition> preferred = reconcileHandovers(succession, across, Optional.empty());
+            Succession succession = dependencies.handoverRequester.plan(lock, holders, errors);
+            Optional<PreferredCondition> preferred = reconcileHandovers(succession, crossClusterStatus, Optional.empty());
             HolderStatus status = new HolderStatus(
                     lock,
                     holders,
-                    across,
+                    crossClusterStatus,
                     PauseController.PauseStatus.NOT_PAUSED,
                     preferred,
-                    degradedCondition(succession, across));
-            dependencies.status.writeHolders(lock, holders, across, status);
+                    degradedCondition(succession, crossClusterStatus));
+            dependencies.statusWriter.writeHolders(lock, holders, crossClusterStatus, status);
         } else if (shards != null) {
-            LockHolders owners = checkClaims(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, knownSets);
+            LockHolders owners = checkClaims(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
             LockLayout lockLayout = new LockLayout(
                     unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
-            CrossClusterStatus across =
+            CrossClusterStatus crossClusterStatus =
                     CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
-            dependencies.status.writeHolders(
+            dependencies.statusWriter.writeHolders(
                     lock,
                     owners,
-                    across,
+                    crossClusterStatus,
                     new ShardStatus(lock, owners, lockLayout, PauseController.PauseStatus.NOT_PAUSED));
         }
         return STALE_CACHE_RETRY_DELAY;
     }
 
-    private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
+    private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         LockHolders reported =
                 LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
-        return checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
+        return checkClaims(reported, lock.getSpec().holders(), nodes, nodeSetCache);
     }
 
     private Set<Pod> cachedPods() {
@@ -255,15 +255,15 @@ final class LockReconciliation {
     }
 
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
-    private LockLayout chooseLayout(LockHolders pods, Optional<Waiting> sharedSetNotNamed) {
-        NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, configuration);
-        nodes = SharingRules.blockIfSharedSetNotNamed(nodes, sharedSetNotNamed, ownedConfiguration);
-        nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, ownedConfiguration);
-        nodes = SharingRules.isFirstConfigurationFor(nodes, ownedConfiguration)
-                ? dependencies.nodeSetSelector.checkBeforeFirstConfiguration(lock, nodes)
+    private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
+        NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentConfiguration);
+        nodes = SharingRules.blockIfSharedSetNotNamed(nodes, missingSharedSetReference, configurationUnlessOrphaned);
+        nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, configurationUnlessOrphaned);
+        nodes = SharingRules.isFirstConfigurationFor(nodes, configurationUnlessOrphaned)
+                ? dependencies.nodeSetSelector.checkLockIsNotSharedElsewhere(lock, nodes)
                 : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
-                lock, configuration, secret.flatMap(LockResources::recordedMaxLeaseDuration), nodes, pods);
+                lock, currentConfiguration, configurationSecret.flatMap(LockResources::recordedMaxLeaseDuration), nodes, pods);
         lockLayout.requeueDelay().ifPresent(requeueDelays::add);
         return lockLayout;
     }
@@ -281,15 +281,15 @@ final class LockReconciliation {
 
     /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaims(
-            LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> knownSets) {
+            LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         Optional<NodeSetInUse> used =
-                NodeSetInUse.of(lock, nodes, configuration, reported, knownSets, dependencies.nodeSets);
-        return dependencies.claimVerifier.check(lock, used, reported, slots);
+                NodeSetInUse.of(lock, nodes, currentConfiguration, reported, nodeSetCache, dependencies.nodeSetSettings);
+        return dependencies.claimVerifier.checkClaims(lock, used, reported, slots);
     }
 
-    private void applyObjects(LockLayout lockLayout, LockHolders holders, CrossClusterStatus across) {
-        dependencies.objects.apply(lock, secret, lockLayout, holders, across.isPausedByOtherCluster(), errors, context);
-        dependencies.objects.withdrawStaleClaims(holders, errors);
+    private void applyKubernetesObjects(LockLayout lockLayout, LockHolders holders, CrossClusterStatus crossClusterStatus) {
+        dependencies.resourceApplier.apply(lock, configurationSecret, lockLayout, holders, crossClusterStatus.isPausedByOtherCluster(), errors, context);
+        dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
     }
 
     /**
@@ -304,12 +304,12 @@ final class LockReconciliation {
             if (isHandoverInProgress && targets.isEmpty()) {
                 requeueDelays.add(LockHolders.HANDOVER_GRACE_PERIOD);
             } else {
-                dependencies.objects.updateEndpointsAndLabels(lock, pods, targets, errors, context);
+                dependencies.resourceApplier.updateEndpointsAndLabels(lock, pods, targets, errors, context);
             }
         };
         if (lock.getSpec().mode() == Mode.Leader) {
             dependencies
-                    .traffic
+                    .trafficRouter
                     .update(lock, holders, dependencies.wallClock.instant(), marker, expose)
                     .ifPresent(requeueDelays::add);
         } else {
@@ -330,15 +330,15 @@ final class LockReconciliation {
     }
 
     private Optional<PreferredCondition> reconcileHandovers(
-            Succession succession, CrossClusterStatus across, Optional<PauseState> pause) {
+            Succession succession, CrossClusterStatus crossClusterStatus, Optional<PauseState> pause) {
         LockHolders holders = succession.pods();
         errors.runOrThrowIfTransient("Pod", () -> requestHandover(succession));
         pause.ifPresent(
-                it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.suspension.requestHandovers(lock, it, holders)));
-        dependencies.handover.requeueDelay(succession).ifPresent(requeueDelays::add);
+                it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.pauseController.requestHandovers(lock, it, holders)));
+        dependencies.handoverRequester.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A user's request for a hand-over to another cluster is acted on only after the status has recorded it, so
         // reconcile again soon.
-        if (across.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
+        if (crossClusterStatus.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
         return PreferredCondition.of(succession);
@@ -354,13 +354,13 @@ final class LockReconciliation {
                 .filter(_ -> !lock.getSpec().suspends())
                 .flatMap(it -> ClusterHandover.resignRequestForHolder(lock, it));
         if (asked.isEmpty()) {
-            dependencies.handover.request(lock, succession);
+            dependencies.handoverRequester.request(lock, succession);
             return;
         }
         holders.leases().stream()
                 .filter(heldLease -> heldLease.token() == asked.get().token())
                 .forEach(heldLease ->
-                        dependencies.suspension.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
+                        dependencies.pauseController.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
     }
 
     private void refreshSidecarVolumes(NodeSetResolution nodes, Supplier<Optional<Duration>> volumeRefresher) {
@@ -369,9 +369,9 @@ final class LockReconciliation {
         }
     }
 
-    private Optional<DegradedCondition> degradedCondition(Succession succession, CrossClusterStatus across) {
+    private Optional<DegradedCondition> degradedCondition(Succession succession, CrossClusterStatus crossClusterStatus) {
         Optional<Outage> outage =
-                Outage.of(lock.getSpec(), succession.pods(), across, succession::whyUnreadyHolderStays);
+                Outage.of(lock.getSpec(), succession.pods(), crossClusterStatus, succession::whyUnreadyHolderStays);
         Optional<Duration> grace = dependencies.outageTimers.remainingGracePeriod(lock, outage);
         grace.ifPresent(requeueDelays::add);
         return DegradedCondition.of(lock.getSpec(), succession.pods(), outage.filter(_ -> grace.isEmpty()));
@@ -381,9 +381,9 @@ final class LockReconciliation {
      * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
      */
     private boolean writeStatus(
-            NodeSetResolution nodes, LockHolders holders, CrossClusterStatus across, ModeSpecificStatus mode) {
+            NodeSetResolution nodes, LockHolders holders, CrossClusterStatus crossClusterStatus, ModeSpecificStatus mode) {
         NodeSetResolution shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
-        boolean isWritten = dependencies.status.write(lock, secret, shown, holders, across, mode);
+        boolean isWritten = dependencies.statusWriter.write(lock, configurationSecret, shown, holders, crossClusterStatus, mode);
         if (!isWritten) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
@@ -401,7 +401,7 @@ final class LockReconciliation {
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
         String refusals =
-                errors.joinedMessages(() -> AdoptionPermission.requiredFor(lock, dependencies.nodeSets.operatorNamespace()));
+                errors.joinedMessages(() -> AdoptionPermission.requiredFor(lock, dependencies.nodeSetSettings.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED)
                                 || reason.equals(ShardMigration.REASON_MODE_CHANGING))
@@ -429,7 +429,7 @@ final class LockReconciliation {
             requeueDelays.add(PauseController.requeueDelay(nodes, pause, holders));
         } else if (isStatusWritten) {
             dependencies
-                    .suspension
+                    .pauseController
                     .removePauseMarker(lock, nodeSet, nodes, holders, sharedLock)
                     .ifPresent(requeueDelays::add);
         }

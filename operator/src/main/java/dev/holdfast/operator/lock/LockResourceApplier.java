@@ -67,7 +67,7 @@ final class LockResourceApplier {
     /** Applies the Secret, the RoleBindings and the Service. */
     void apply(
             DistributedLock lock,
-            Optional<Secret> present,
+            Optional<Secret> existingSecret,
             LockLayout lockLayout,
             LockHolders holders,
             boolean isPausedElsewhere,
@@ -86,19 +86,19 @@ final class LockResourceApplier {
             // configuration.
             SidecarCompatibility sidecars =
                     usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
-                            ? present.map(wanted::sidecarVersions)
+                            ? existingSecret.map(wanted::recordedSidecarCompatibility)
                                     .orElse(SidecarCompatibility.ANY_VERSION)
                                     .next(sidecarImage, holders.livePods())
                             : SidecarCompatibility.ANY_VERSION;
             errors.applyAndRecordFailure("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
-                present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
+                existingSecret.filter(Orphans::isOrphan).ifPresent(orphan -> rejectOrphanOfSharedLock(wanted, orphan, ready.nodes()));
                 if (usesClusterRedis(lock)
-                        && present.filter(it -> it.getData().equals(next.getData()))
+                        && existingSecret.filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
                     extendQuarantine.accept(
                             ready.nodes().uid(),
-                            Stream.concat(present.stream(), Stream.of(next)).toList());
+                            Stream.concat(existingSecret.stream(), Stream.of(next)).toList());
                 }
                 secrets.apply(lock, List.of(next), context);
             });
@@ -113,7 +113,7 @@ final class LockResourceApplier {
      * it. Such a Secret may come from a backup in a cloned cluster. The webhook keeps the clone's pods away from the
      * shared lock only as long as the Secret has no owner.
      */
-    private static void checkNotShared(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
+    private static void rejectOrphanOfSharedLock(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
         if (nodes.sharing().isPresent() || lock.namesSharedNodeSet(orphan)) {
             throw new IllegalArgumentException(orphan.getMetadata().getName()
                     + " comes from a backup or an earlier lock, and the operator never takes back the Secret of a lock that"

@@ -53,35 +53,35 @@ final class LockResources {
     private static final String MAX_HELD_LEASE_ANNOTATION = "holdfast.dev/longest-lease";
 
     /** The Secret's annotation that stores {@link SidecarCompatibility#incompatibleImage}. */
-    private static final String OLDER_SIDECAR_ANNOTATION = "holdfast.dev/older-sidecar";
+    private static final String INCOMPATIBLE_IMAGE_ANNOTATION = "holdfast.dev/older-sidecar";
 
-    private static final String HOLDER_COMPONENT = "holder";
+    private static final String HOLDER_COMPONENT_LABEL_VALUE = "holder";
     private static final String SERVICE_NAME_LABEL = "kubernetes.io/service-name";
 
     private final DistributedLockSpec spec;
-    private final String name;
+    private final String lockName;
     private final String namespace;
 
     LockResources(DistributedLock lock) {
         this.spec = lock.getSpec();
-        this.name = lock.getMetadata().getName();
+        this.lockName = lock.getMetadata().getName();
         this.namespace = lock.getMetadata().getNamespace();
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
     Secret configurationSecret(
             LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, SidecarCompatibility sidecars) {
-        LockFile file = spec.file(name, namespace, nodes)
-                .withShards(lockLayout.shards(), lockLayout.resize().newShardCount())
+        LockFile file = spec.file(lockName, namespace, nodes)
+                .withShards(lockLayout.shardCount(), lockLayout.resize().newShardCount())
                 .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
-                        .map(longest -> new LockFile.LeaseLimit(longest, sidecars.isLimitRequired())));
+                        .map(longest -> new LockFile.LeaseLimit(longest, sidecars.isLeaseLimitRequired())));
         return new SecretBuilder()
                 .withNewMetadata()
-                .withName(PodContract.lockObject(name))
+                .withName(PodContract.lockObject(lockName))
                 .withNamespace(namespace)
-                .withLabels(Labels.ofLock(name))
+                .withLabels(Labels.ofLock(lockName))
                 .withAnnotations(
-                        lockLayout.shards() == 0
+                        lockLayout.shardCount() == 0
                                 ? Map.of()
                                 : Map.of(
                                         MAX_HELD_LEASE_ANNOTATION,
@@ -92,12 +92,12 @@ final class LockResources {
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
                                 : Map.of(
-                                        OLDER_SIDECAR_ANNOTATION,
+                                        INCOMPATIBLE_IMAGE_ANNOTATION,
                                         sidecars.incompatibleImage().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
-                        LockFile.name(name),
+                        LockFile.name(lockName),
                         SecretStore.encodeBase64(Json.serializePretty(
                                 (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file)
                                         .toJson())))
@@ -105,16 +105,16 @@ final class LockResources {
     }
 
     /** Reads back the sidecar compatibility state that {@link #configurationSecret} stored in this Secret. */
-    SidecarCompatibility sidecarVersions(Secret secret) {
+    SidecarCompatibility recordedSidecarCompatibility(Secret secret) {
         return new SidecarCompatibility(
-                LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name)))),
-                Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR_ANNOTATION))
+                LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
+                Optional.of(SecretStore.annotation(secret, INCOMPATIBLE_IMAGE_ANNOTATION))
                         .filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */
     boolean namesSharedNodeSet(Secret secret) {
-        return LockFile.uidIn(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name))))
+        return LockFile.uidIn(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName))))
                 .filter(uid -> uid.startsWith("shared."))
                 .isPresent();
     }
@@ -136,13 +136,13 @@ final class LockResources {
                         .withNewMetadata()
                         .withName(serviceName(service))
                         .withNamespace(namespace)
-                        .withLabels(Labels.ofLock(name))
-                        .addToLabels(COMPONENT_LABEL, HOLDER_COMPONENT)
+                        .withLabels(Labels.ofLock(lockName))
+                        .addToLabels(COMPONENT_LABEL, HOLDER_COMPONENT_LABEL_VALUE)
                         .endMetadata()
                         .withNewSpec()
                         .withType("ClusterIP")
                         .withPorts(service.ports().stream()
-                                .map(LockResources::port)
+                                .map(LockResources::toServicePort)
                                 .toList())
                         .endSpec()
                         .build())
@@ -150,7 +150,7 @@ final class LockResources {
     }
 
     static boolean isHolderService(Service service) {
-        return HOLDER_COMPONENT.equals(service.getMetadata().getLabels().get(COMPONENT_LABEL));
+        return HOLDER_COMPONENT_LABEL_VALUE.equals(service.getMetadata().getLabels().get(COMPONENT_LABEL));
     }
 
     /** The spec of the holders' Service, if the lock has one. */
@@ -159,10 +159,10 @@ final class LockResources {
     }
 
     private String serviceName(HolderService service) {
-        return service.name() == null ? name : service.name();
+        return service.name() == null ? lockName : service.name();
     }
 
-    private static ServicePort port(DistributedLockSpec.Port port) {
+    private static ServicePort toServicePort(DistributedLockSpec.Port port) {
         return new ServicePortBuilder()
                 .withName(port.name())
                 .withPort(port.port())
@@ -173,12 +173,12 @@ final class LockResources {
 
     /** The EndpointSlice of the holders' Service. The holders are its only endpoints. */
     List<EndpointSlice> endpointSlices(List<Pod> holders) {
-        return holderServiceSpec().map(service -> slice(service, holders)).toList();
+        return holderServiceSpec().map(service -> buildEndpointSlice(service, holders)).toList();
     }
 
-    private EndpointSlice slice(HolderService exposed, List<Pod> holders) {
+    private EndpointSlice buildEndpointSlice(HolderService exposed, List<Pod> holders) {
         String service = serviceName(exposed);
-        Map<String, String> labels = new HashMap<>(Labels.ofLock(name));
+        Map<String, String> labels = new HashMap<>(Labels.ofLock(lockName));
         labels.put(SERVICE_NAME_LABEL, service);
         labels.put("endpointslice.kubernetes.io/managed-by", "holdfast.dev");
         List<Endpoint> endpoints =
@@ -277,9 +277,9 @@ final class LockResources {
                 .toList();
         return List.of(new RoleBindingBuilder()
                 .withNewMetadata()
-                .withName(PodContract.lockObject(name))
+                .withName(PodContract.lockObject(lockName))
                 .withNamespace(namespace)
-                .withLabels(Labels.ofLock(name))
+                .withLabels(Labels.ofLock(lockName))
                 .endMetadata()
                 .withNewRoleRef("rbac.authorization.k8s.io", "ClusterRole", SIDECAR_CLUSTER_ROLE)
                 .withSubjects(subjects)

@@ -58,9 +58,9 @@ final class LockStatusWriter {
             DistributedLock lock,
             NodeSetResolution nodes,
             LockHolders pods,
-            CrossClusterStatus across,
-            ModeSpecificStatus mode) {
-        return write(lock, Optional.empty(), nodes, pods, across, mode);
+            CrossClusterStatus crossClusterStatus,
+            ModeSpecificStatus modeStatus) {
+        return write(lock, Optional.empty(), nodes, pods, crossClusterStatus, modeStatus);
     }
 
     /**
@@ -74,21 +74,21 @@ final class LockStatusWriter {
             Optional<Secret> secret,
             NodeSetResolution nodes,
             LockHolders pods,
-            CrossClusterStatus across,
-            ModeSpecificStatus mode) {
-        String restart =
+            CrossClusterStatus crossClusterStatus,
+            ModeSpecificStatus modeStatus) {
+        String restartAdvice =
                 secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
         return write(
                 lock,
                 pods,
-                across,
-                mode,
+                crossClusterStatus,
+                modeStatus,
                 conditions -> setReadyConditions(
                         nodes,
                         pods,
-                        mode.notReadyReason().or(across::sharedSetNotNamed),
-                        mode.readyMessageSuffix(),
-                        restart,
+                        modeStatus.notReadyReason().or(crossClusterStatus::sharedSetNotNamed),
+                        modeStatus.readyMessageSuffix(),
+                        restartAdvice,
                         conditions));
     }
 
@@ -96,15 +96,15 @@ final class LockStatusWriter {
      * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
      * is paused or its spec has changed, because that needs a full reconciliation.
      */
-    void writeHolders(DistributedLock lock, LockHolders pods, CrossClusterStatus across, ModeSpecificStatus mode) {
+    void writeHolders(DistributedLock lock, LockHolders pods, CrossClusterStatus crossClusterStatus, ModeSpecificStatus modeStatus) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         if (before.observedGeneration() == lock.getMetadata().getGeneration()
                 && !Boolean.TRUE.equals(before.barred())) {
             write(
                     lock,
                     pods,
-                    across,
-                    mode,
+                    crossClusterStatus,
+                    modeStatus,
                     conditions -> before.conditions().stream()
                             .filter(it -> Set.of("Ready", "NodeSetReady").contains(it.getType()))
                             .forEach(it -> conditions.set(
@@ -115,16 +115,16 @@ final class LockStatusWriter {
     private boolean write(
             DistributedLock lock,
             LockHolders pods,
-            CrossClusterStatus across,
-            ModeSpecificStatus mode,
+            CrossClusterStatus crossClusterStatus,
+            ModeSpecificStatus modeStatus,
             Consumer<Conditions> setReadyConditions) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
-        List<Holder> holders = mode.holders();
-        List<Holder> everywhere = withRemoteHolder(holders, across.remoteHolder());
+        List<Holder> holders = modeStatus.holders();
+        List<Holder> everywhere = withRemoteHolder(holders, crossClusterStatus.remoteHolder());
         ModeSpecificStatus.HolderChanges holderChanges = new ModeSpecificStatus.HolderChanges(
-                LockHistory.acquisitions(history, known, holders),
+                LockHistory.newlyAcquiredHolders(history, known, holders),
                 known.stream()
                         .filter(old -> holders.stream().noneMatch(current -> slot(current) == slot(old)))
                         .toList());
@@ -132,36 +132,36 @@ final class LockStatusWriter {
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
         setReadyConditions.accept(conditions);
-        mode.setHolderConditions(conditions);
-        across.addTo(conditions);
-        Optional<SuspendedCondition> suspended = mode.pauseStatus().condition();
+        modeStatus.setHolderConditions(conditions);
+        crossClusterStatus.addTo(conditions);
+        Optional<SuspendedCondition> suspended = modeStatus.pauseStatus().condition();
         suspended.ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isConfirmed(), it.reason(), it.message()));
 
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(),
-                mode instanceof ShardStatus
+                modeStatus instanceof ShardStatus
                         ? null
-                        : holders.stream().findFirst().or(across::remoteHolder).orElse(null),
+                        : holders.stream().findFirst().or(crossClusterStatus::remoteHolder).orElse(null),
                 holders,
-                everywhere.isEmpty() ? null : mode.formatHeldBy(everywhere),
+                everywhere.isEmpty() ? null : modeStatus.formatHeldBy(everywhere),
                 pods.candidateCount(),
                 before.transitions() + holderChanges.acquired().size(),
                 generation,
-                LockHistory.next(
+                LockHistory.nextHistory(
                         history,
                         withRemoteHolder(known, Optional.ofNullable(before.holder())),
                         everywhere,
                         new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
-                mode.pauseStatus().mayHavePauseMarker() ? true : null,
-                across.cluster().orElse(null),
-                across.standby().map(StandbyReadyCondition::clusters).orElse(null),
-                across.handover().map(ClusterHandover::request).orElse(null),
-                mode.shards() == 0 ? null : mode.shards(),
-                mode.degraded().map(DegradedCondition::pods).orElse(null));
+                modeStatus.pauseStatus().mayHavePauseMarker() ? true : null,
+                crossClusterStatus.cluster().orElse(null),
+                crossClusterStatus.standby().map(StandbyReadyCondition::clusters).orElse(null),
+                crossClusterStatus.handover().map(ClusterHandover::request).orElse(null),
+                modeStatus.shardCount() == 0 ? null : modeStatus.shardCount(),
+                modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null));
         if (matchesStoredStatus(status, before)) {
             return true;
         }
-        mode.beforeWrite(events, holderChanges);
+        modeStatus.beforeWrite(events, holderChanges);
         try {
             StatusPatch.writeIfUnchanged(client, lock, status);
         } catch (KubernetesClientException e) {
@@ -170,7 +170,7 @@ final class LockStatusWriter {
             }
             throw e;
         }
-        mode.afterWrite(events, holderChanges);
+        modeStatus.afterWrite(events, holderChanges);
         recordSuspensionEvent(lock, suspended);
         return true;
     }
@@ -242,14 +242,14 @@ final class LockStatusWriter {
      * Sets the conditions {@code Ready} and {@code NodeSetReady}.
      *
      * @param notReadyReason why the lock is not Ready, although its pods work
-     * @param restart a message suffix that names the pods that need a restart; empty if there are none
+     * @param restartAdvice a message suffix that names the pods that need a restart; empty if there are none
      */
     private void setReadyConditions(
             NodeSetResolution nodes,
             LockHolders lockHolders,
             Optional<NodeSetResolution.Waiting> notReadyReason,
             String advice,
-            String restart,
+            String restartAdvice,
             Conditions conditions) {
         switch (nodes) {
             case NodeSetResolution.Waiting(var reason, var message) ->
@@ -263,7 +263,7 @@ final class LockStatusWriter {
                             "Ready",
                             false,
                             "NodesUnreachable",
-                            RedisUnreachableMessage.message(lockHolders, fileNodes.addresses()) + restart);
+                            RedisUnreachableMessage.message(lockHolders, fileNodes.addresses()) + restartAdvice);
                 } else if (notReadyReason.isPresent()) {
                     conditions.set(
                             "Ready",
@@ -271,7 +271,7 @@ final class LockStatusWriter {
                             notReadyReason.get().reason(),
                             notReadyReason.get().message());
                 } else {
-                    conditions.set("Ready", true, "Ready", summary + advice + restart);
+                    conditions.set("Ready", true, "Ready", summary + advice + restartAdvice);
                 }
                 conditions.set("NodeSetReady", true, "QuorumAvailable", summary);
             }

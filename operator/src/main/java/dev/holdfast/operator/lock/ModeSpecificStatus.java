@@ -29,7 +29,7 @@ sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
     Optional<DegradedCondition> degraded();
 
     /** The shard count in effect; 0 if there is none. */
-    default int shards() {
+    default int shardCount() {
         return 0;
     }
 

@@ -21,9 +21,9 @@ import java.util.regex.Pattern;
  * set, which does not have the lock's leases.
  *
  * @param uid the uid of the node set, or of a logical set on its Redis nodes
- * @param cluster the name of this cluster, if it shares the set with others
+ * @param clusterNameIfShared the name of this cluster, if it shares the set with others
  */
-record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
+record NodeSetInUse(ResourceID nodeSetId, String uid, Optional<String> clusterNameIfShared) {
 
     /**
      * Validates a uid from a lock's configuration. Users can edit that configuration, and a malformed uid must not
@@ -48,7 +48,7 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
             return Optional.of(fromLockFileNodes(namespace, ready.nodes(), settings));
         }
         if (configuration.isEmpty()) {
-            return sets.list(namespace, set -> isAssignedToAllPods(set, pods))
+            return sets.list(namespace, set -> isUsedByLivePods(set, pods))
                     .findAny()
                     .map(set -> new NodeSetInUse(
                             ResourceID.fromResource(set),
@@ -59,7 +59,7 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
                 .flatMap(NodeSetInUse::parseNodes)
                 .filter(old -> VALID_UID.matcher(old.uid()).matches())
                 .flatMap(old -> Optional.of(fromLockFileNodes(namespace, old, settings))
-                        .filter(used -> sets.get(used.set)
+                        .filter(used -> sets.get(used.nodeSetId)
                                 .filter(set -> NodeSetNames.addresses(set).equals(old.addresses()))
                                 .isPresent()));
     }
@@ -85,7 +85,7 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
      * be using another set or an earlier set of the same name. This identifies the set when the pods' configuration was
      * deleted together with an earlier lock.
      */
-    private static boolean isAssignedToAllPods(RedisNodeSet set, LockHolders pods) {
+    private static boolean isUsedByLivePods(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();
         return pods.livePods().stream().anyMatch(pod -> pods.isAssignedToNodeSet(name, pod))
                 && !pods.mayHaveSidecarOnOtherNodeSet(
@@ -94,6 +94,6 @@ record NodeSetInUse(ResourceID set, String uid, Optional<String> cluster) {
 
     /** The holder name under which the Redis nodes know a pod of this cluster. */
     String holderName(String pod) {
-        return cluster.map(name -> Sharing.holder(pod, name)).orElse(pod);
+        return clusterNameIfShared.map(name -> Sharing.holder(pod, name)).orElse(pod);
     }
 }

@@ -31,21 +31,21 @@ final class NodeSetSelector {
                     + " and apply it again with a nodeSet of this namespace";
 
     private final KubernetesClient client;
-    private final NodeSetSettings nodeSets;
-    private final Function<String, NodeSetResolution> clusterNodes;
+    private final NodeSetSettings nodeSetSettings;
+    private final Function<String, NodeSetResolution> clusterRedisNodesLookup;
     private final SharedSets sharedSets;
     private final NodeSetMigration migration;
 
     /** Creates the selector. The constructor of {@link LockReconciler} describes the parameters. */
     NodeSetSelector(
             KubernetesClient client,
-            NodeSetSettings nodeSets,
-            Function<String, NodeSetResolution> clusterNodes,
+            NodeSetSettings nodeSetSettings,
+            Function<String, NodeSetResolution> clusterRedisNodesLookup,
             SharedSets sharedSets,
             NodeSetMigration migration) {
         this.client = client;
-        this.nodeSets = nodeSets;
-        this.clusterNodes = clusterNodes;
+        this.nodeSetSettings = nodeSetSettings;
+        this.clusterRedisNodesLookup = clusterRedisNodesLookup;
         this.sharedSets = sharedSets;
         this.migration = migration;
     }
@@ -71,7 +71,7 @@ final class NodeSetSelector {
             return new NodeSetResolution.Waiting("UnknownValue", unknown.get());
         }
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
-        String name = nodeSetOf(lock).getName();
+        String name = nodeSetIdOf(lock).getName();
         if (set.isEmpty() && DedicatedNodeSetCreator.isRequestedBy(lock)) {
             return new NodeSetResolution.Waiting(
                     "NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
@@ -90,8 +90,8 @@ final class NodeSetSelector {
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
         NodeSetResolution nodes = isOnCluster
-                ? clusterNodes.apply(lock.getMetadata().getNamespace())
-                : NodeSetResolution.of(set.get(), nodeSets.clusterName());
+                ? clusterRedisNodesLookup.apply(lock.getMetadata().getNamespace())
+                : NodeSetResolution.of(set.get(), nodeSetSettings.clusterName());
         // Take the cluster IPs from this controller's cached node set, because its changes trigger the lock's
         // reconciliation.
         return nodes instanceof NodeSetResolution.Ready(var fileNodes, var quorum, var summary)
@@ -101,7 +101,7 @@ final class NodeSetSelector {
     }
 
     private String missingNodeSetMessage(String name) {
-        String otherwise = nodeSets.clusterNodeSet().isPresent()
+        String otherwise = nodeSetSettings.clusterNodeSet().isPresent()
                 ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
                 : "";
         return "no RedisNodeSet \"" + name + "\" in this namespace; apply one" + otherwise;
@@ -109,8 +109,8 @@ final class NodeSetSelector {
 
     /** The name of this cluster, if it shares the set with others. */
     Optional<String> clusterNameIfShared(Optional<RedisNodeSet> set) {
-        return set.filter(it -> NodeSetNames.sharingClusterNames(it).contains(nodeSets.clusterName()))
-                .map(_ -> nodeSets.clusterName());
+        return set.filter(it -> NodeSetNames.sharingClusterNames(it).contains(nodeSetSettings.clusterName()))
+                .map(_ -> nodeSetSettings.clusterName());
     }
 
     /**
@@ -119,12 +119,12 @@ final class NodeSetSelector {
      * may lack a new shared set. A shared set that is created after this list is covered too: the first report of
      * {@link ClusterLockReporter} on that set will include the lock.
      */
-    Optional<NodeSetResolution.Waiting> checkSharedSetIsNamed(
+    Optional<NodeSetResolution.Waiting> checkLockNamesSharedSet(
             DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew
                         && SharingRules.hasNoExplicitNodeSet(lock)
-                        && !nodeSets.clusterName().isEmpty()
+                        && !nodeSetSettings.clusterName().isEmpty()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(namespace)
                         .list()
@@ -140,8 +140,8 @@ final class NodeSetSelector {
      * Before a lock on unshared Redis nodes gets its first configuration, checks that no other cluster has it on a
      * shared node set (rules 3 and 4 of {@link SharingRules}). Blocks on the API server.
      */
-    NodeSetResolution checkBeforeFirstConfiguration(DistributedLock lock, NodeSetResolution nodes) {
-        if (nodeSets.clusterName().isEmpty()
+    NodeSetResolution checkLockIsNotSharedElsewhere(DistributedLock lock, NodeSetResolution nodes) {
+        if (nodeSetSettings.clusterName().isEmpty()
                 || SharingRules.isForThisClusterOnly(lock)
                 || !(nodes instanceof NodeSetResolution.Ready ready)
                 || ready.nodes().sharing().isPresent()) {
@@ -167,10 +167,10 @@ final class NodeSetSelector {
                 .orElse(nodes);
     }
 
-    ResourceID nodeSetOf(DistributedLock lock) {
+    ResourceID nodeSetIdOf(DistributedLock lock) {
         String named = lock.getSpec().nodeSet();
         return named == null
-                ? new ResourceID(PodContract.CLUSTER_NODE_SET, nodeSets.operatorNamespace())
+                ? new ResourceID(PodContract.CLUSTER_NODE_SET, nodeSetSettings.operatorNamespace())
                 : new ResourceID(named, lock.getMetadata().getNamespace());
     }
 }

@@ -41,7 +41,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static final String REASON_TARGET_PORT_MISSING = "TargetPortMissing";
     private static final String REASON_NO_HEALTHY_POD = "NoHealthyPod";
     private static final String REASON_HOLDER_IDLE = "HolderIdle";
-    static final Set<String> REASONS =
+    static final Set<String> DEGRADED_REASONS =
             Set.of(REASON_HOLDER_NOT_READY, REASON_TARGET_PORT_MISSING, REASON_NO_HEALTHY_POD, REASON_HOLDER_IDLE);
 
     /**
@@ -52,15 +52,15 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     static Optional<Outage> of(
             DistributedLockSpec spec,
             LockHolders pods,
-            CrossClusterStatus across,
+            CrossClusterStatus crossClusterStatus,
             Function<HeldLease, Optional<String>> whyHolderStays) {
         if (spec.suspends()
-                || across.isPausedByOtherCluster()
-                || across.remoteHolder().isPresent()
+                || crossClusterStatus.isPausedByOtherCluster()
+                || crossClusterStatus.remoteHolder().isPresent()
                 || pods.candidateCount() == 0) {
             return Optional.empty();
         }
-        Optional<Outage> ofPrograms = detectNoProgramReady(spec, pods);
+        Optional<Outage> ofPrograms = detectHoldfastRunReadyInNoPod(spec, pods);
         if (ofPrograms.isPresent()) {
             return ofPrograms;
         }
@@ -75,14 +75,14 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         .allMatch(pod -> conditionIfFalse("Ready", pod).isPresent())) {
             return Optional.of(holderNotReadyOutage(spec, pods, whyHolderStays));
         }
-        return detectMissingTargetPort(spec, pods).or(() -> detectIdleHolder(pods));
+        return detectMissingTargetPort(spec, pods).or(() -> detectHolderNotUsingLock(pods));
     }
 
     /**
      * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
      * starts the program again, so the lock always has a holder that appears to be starting.
      */
-    private static Optional<Outage> detectNoProgramReady(DistributedLockSpec spec, LockHolders pods) {
+    private static Optional<Outage> detectHoldfastRunReadyInNoPod(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         // It suffices that one pod reports running under holdfast-run, because a pod omits that flag while it hands
@@ -195,7 +195,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         return isFailing ? Optional.of("is failing; read its log") : Optional.empty();
     }
 
-    private static Optional<Outage> detectIdleHolder(LockHolders pods) {
+    private static Optional<Outage> detectHolderNotUsingLock(LockHolders pods) {
         if (!pods.holderPods().stream()
                 .allMatch(pod -> LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED))) {
             return Optional.empty();

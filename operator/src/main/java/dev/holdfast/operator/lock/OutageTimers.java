@@ -19,7 +19,7 @@ final class OutageTimers {
      */
     private static final Duration IDLE_TIMER_TTL = Duration.ofMinutes(10);
 
-    private record Timer(long startedAtNanos, long lastReadNanos) {}
+    private record Timer(long startedAtNanos, long lastUsedNanos) {}
 
     private final LongSupplier nanoClock;
     private final Map<String, Timer> timersByLockUid = new HashMap<>();
@@ -39,10 +39,10 @@ final class OutageTimers {
         }
         long now = nanoClock.getAsLong();
         long startedAtNanos = before == null ? now : before.startedAtNanos;
-        timersByLockUid.values().removeIf(timer -> now - timer.lastReadNanos > IDLE_TIMER_TTL.toNanos());
+        timersByLockUid.values().removeIf(timer -> now - timer.lastUsedNanos > IDLE_TIMER_TTL.toNanos());
         timersByLockUid.put(uid, new Timer(startedAtNanos, now));
         // An outage that the status already shows stays reported, even if its cause or the operator's leader changes.
-        return DegradedCondition.statusHasAnyReason(lock, Outage.REASONS)
+        return DegradedCondition.statusHasAnyReason(lock, Outage.DEGRADED_REASONS)
                 ? Optional.empty()
                 : Optional.of(outage.get().gracePeriod().minusNanos(now - startedAtNanos))
                         .filter(Duration::isPositive);

@@ -81,10 +81,10 @@ final class PauseController {
     private final PodPatches patches;
     private final LongSupplier nanoClock;
     /** The pauses in progress, by lock uid. */
-    private final Map<String, PauseProgress> pauses = new ConcurrentHashMap<>();
+    private final Map<String, PauseProgress> pausesByLockUid = new ConcurrentHashMap<>();
 
     /** The scheduled removals of pause markers, by lock uid. */
-    private final Map<String, MarkerRemoval> markerRemovals = new ConcurrentHashMap<>();
+    private final Map<String, MarkerRemoval> markerRemovalsByLockUid = new ConcurrentHashMap<>();
 
     /**
      * The part of a lock's status that describes its pause.
@@ -96,22 +96,22 @@ final class PauseController {
     }
 
     private static final class PauseProgress {
-        private final LockAdmin.LockPauser pauseMarker;
+        private final LockAdmin.LockPauser pauser;
         /** When each lease was first seen on the Redis nodes, in monotonic nanoseconds. */
-        private final Map<ActiveLease, Long> leaseFirstSeenNanos = new HashMap<>();
+        private final Map<ActiveLease, Long> firstSeenNanosByLease = new HashMap<>();
         /** The pods that were sent a hand-over request while the Redis nodes had no quorum. */
-        private final Set<String> podsRequestedWithoutQuorum = new HashSet<>();
+        private final Set<String> podsAskedToHandOverWithoutQuorum = new HashSet<>();
 
         private volatile long lastUsedNanos;
 
         PauseProgress(LockAdmin.LockPauser lockPauser, long now) {
-            this.pauseMarker = lockPauser;
+            this.pauser = lockPauser;
             this.lastUsedNanos = now;
         }
     }
 
     /** When to try next to remove a pause marker, and whether all Redis nodes confirmed the last attempt. */
-    private record MarkerRemoval(long dueAtNanos, boolean isDone) {}
+    private record MarkerRemoval(long dueAtNanos, boolean isConfirmedByAllNodes) {}
 
     PauseController(LockAdmin lockAdmin, PodPatches patches, LongSupplier nanoClock) {
         this.lockAdmin = lockAdmin;
@@ -131,35 +131,35 @@ final class PauseController {
             NodeSetResolution nodes,
             LockHolders pods) {
         if (!isPaused) {
-            pauses.remove(uid(lock));
+            pausesByLockUid.remove(uid(lock));
             return Optional.empty();
         }
-        markerRemovals.remove(uid(lock));
+        markerRemovalsByLockUid.remove(uid(lock));
         if (!statusRecordsPauseMarker(lock) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        pauses.values().removeIf(other -> now - other.lastUsedNanos > IDLE_STATE_TTL.toNanos());
-        PauseProgress pauseProgress = pauses.computeIfAbsent(
+        pausesByLockUid.values().removeIf(other -> now - other.lastUsedNanos > IDLE_STATE_TTL.toNanos());
+        PauseProgress pauseProgress = pausesByLockUid.computeIfAbsent(
                 uid(lock),
                 _ -> new PauseProgress(
                         lockAdmin.newPauser(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards),
                         now));
         pauseProgress.lastUsedNanos = now;
-        Set<String> displaced = pauseProgress.leaseFirstSeenNanos.entrySet().stream()
+        Set<String> overdueHolders = pauseProgress.firstSeenNanosByLease.entrySet().stream()
                 .filter(lease -> now - lease.getValue()
-                                >= displacementTimeout(
+                                >= timeoutBeforeBlockingRenewal(
                                                 lock, pods.pod(lease.getKey().pod()))
                                         .toNanos()
-                        && !mustKeepLock(lease.getKey().pod(), pods))
+                        && !wouldKeepRunningWithoutLock(lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
-        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.leaseFirstSeenNanos.keySet()), pods)
+        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.firstSeenNanosByLease.keySet()), pods)
                 ? POLL_INTERVAL
                 : Duration.ZERO;
-        PauseState pauseState = pauseProgress.pauseMarker.pauseFreeSlots(set.get(), ready.nodes(), displaced, watchFor);
-        pauseProgress.leaseFirstSeenNanos.keySet().retainAll(pauseState.leases());
-        pauseState.leases().forEach(lease -> pauseProgress.leaseFirstSeenNanos.putIfAbsent(lease, now));
+        PauseState pauseState = pauseProgress.pauser.pauseFreeSlots(set.get(), ready.nodes(), overdueHolders, watchFor);
+        pauseProgress.firstSeenNanosByLease.keySet().retainAll(pauseState.leases());
+        pauseState.leases().forEach(lease -> pauseProgress.firstSeenNanosByLease.putIfAbsent(lease, now));
         return Optional.of(pauseState);
     }
 
@@ -168,7 +168,7 @@ final class PauseController {
      * shard count, a pod that has confirmed that count also gets the shard hand-over timeout to finish its running
      * work. Such a pause ends automatically, so unfinished work would overlap with the work on the new shards.
      */
-    static Duration displacementTimeout(DistributedLock lock, Optional<Pod> holder) {
+    static Duration timeoutBeforeBlockingRenewal(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
         int shards = Objects.requireNonNullElse(spec.shards(), 0);
         boolean awaitsRounds = !spec.suspends()
@@ -189,14 +189,14 @@ final class PauseController {
     private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
                 .anyMatch(lease ->
-                        !lease.isRenewalBlocked() && (!mustKeepLock(lease.pod(), pods) || isAnyCampaigning(pods)));
+                        !lease.isRenewalBlocked() && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
     void requestHandovers(DistributedLock lock, PauseState pauseState, LockHolders pods) {
         Map<String, Long> tokens = new HashMap<>();
         pauseState.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
-        PauseProgress pauseProgress = pauses.get(uid(lock));
+        PauseProgress pauseProgress = pausesByLockUid.get(uid(lock));
         for (LockHolders.HeldLease heldLease : pods.leases()) {
             String name = heldLease.pod().getMetadata().getName();
             if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
@@ -206,7 +206,7 @@ final class PauseController {
                     // So send one request per pod, and only if no pod campaigns.
                     || (pauseProgress != null
                             && !isAnyCampaigning(pods)
-                            && pauseProgress.podsRequestedWithoutQuorum.add(name))) {
+                            && pauseProgress.podsAskedToHandOverWithoutQuorum.add(name))) {
                 tokens.put(name, heldLease.token());
             }
         }
@@ -219,7 +219,7 @@ final class PauseController {
      * Corrects the conditions of pods whose shard leases have certainly expired. No hand-over request is needed,
      * because sidecars release their shards by themselves in a pause.
      */
-    void withdrawExpiredShards(PauseState pauseState, LockHolders owners) {
+    void withdrawExpiredShardClaims(PauseState pauseState, LockHolders owners) {
         owners.leases().stream()
                 .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, pauseState))
                 .map(LockHolders.HeldLease::pod)
@@ -230,46 +230,46 @@ final class PauseController {
     /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */
     void requestHandover(String lock, Pod pod, ResignRequest request) {
         String annotation = PodContract.resignAnnotation(lock);
-        if (!SuspendedCondition.mustKeepLocks(pod)
+        if (!SuspendedCondition.wouldKeepRunningWithoutLock(pod)
                 && !request.text().equals(pod.getMetadata().getAnnotations().get(annotation))) {
             patches.annotate(pod, annotation, request.text());
         }
     }
 
     /** Computes what the lock's next status says about the pause. */
-    PauseStatus nextStatus(
+    PauseStatus nextPauseStatus(
             DistributedLock lock,
             boolean isPaused,
             NodeSetResolution nodes,
-            Optional<PauseState> finding,
+            Optional<PauseState> observedPause,
             LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new PauseStatus(
-                    Optional.of(SuspendedCondition.of(nodes, finding, pods, SuspendedCondition.isConfirmed(lock))),
+                    Optional.of(SuspendedCondition.of(nodes, observedPause, pods, SuspendedCondition.isConfirmed(lock))),
                     true);
         }
-        MarkerRemoval markerRemoval = markerRemovals.get(uid(lock));
+        MarkerRemoval markerRemoval = markerRemovalsByLockUid.get(uid(lock));
         return new PauseStatus(
                 Optional.empty(),
-                isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isDone)));
+                isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isConfirmedByAllNodes)));
     }
 
     /** The delay until the next reconciliation of a paused lock. */
-    static Duration requeueDelay(NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods) {
+    static Duration requeueDelay(NodeSetResolution nodes, Optional<PauseState> observedPause, LockHolders pods) {
         if (!(nodes instanceof NodeSetResolution.Ready ready)) {
             return MAX_MARKER_REFRESH_INTERVAL;
         }
-        if (finding.isEmpty()) {
+        if (observedPause.isEmpty()) {
             return LockStatusWriter.CACHE_SYNC_DELAY;
         }
         // A restarted Redis node has lost the pause marker, so set it again before the node leaves quarantine. The
         // quarantine lasts longer than maxLeaseDuration.
         Duration refreshInterval =
                 Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
-        if (finding.get().isPaused()) {
+        if (observedPause.get().isPaused()) {
             return refreshInterval;
         }
-        return mayReleaseSoon(finding.get().leases(), pods)
+        return mayReleaseSoon(observedPause.get().leases(), pods)
                 ? IMMEDIATE_REQUEUE_DELAY
                 : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
     }
@@ -297,12 +297,12 @@ final class PauseController {
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker)
                 || set.isEmpty()
                 || !(nodes instanceof NodeSetResolution.Ready ready)) {
-            markerRemovals.remove(uid(lock));
+            markerRemovalsByLockUid.remove(uid(lock));
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        markerRemovals.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
-        long dueAtNanos = markerRemovals.computeIfAbsent(
+        markerRemovalsByLockUid.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
+        long dueAtNanos = markerRemovalsByLockUid.computeIfAbsent(
                         uid(lock),
                         _ -> new MarkerRemoval(
                                 statusRecordsPauseMarker(lock) ? now : now + STRAY_MARKER_CHECK_DELAY.toNanos(), false))
@@ -313,10 +313,10 @@ final class PauseController {
         if (now - dueAtNanos < PREFERRED_POD_WAIT_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
             return Optional.of(POLL_INTERVAL);
         }
-        boolean isDone = lockAdmin.resume(set.get(), ready.nodes(), pods.lock());
-        markerRemovals.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isDone));
+        boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lock());
+        markerRemovalsByLockUid.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
         return Optional.of(
-                isDone && statusRecordsPauseMarker(lock)
+                isConfirmedByAllNodes && statusRecordsPauseMarker(lock)
                         ? LockStatusWriter.CACHE_SYNC_DELAY
                         : MARKER_REMOVAL_RETRY_DELAY);
     }
@@ -338,8 +338,8 @@ final class PauseController {
                         .noneMatch(pod -> pods.isCampaigning(pod) && rank.applyAsInt(pod) == ranks.getMin());
     }
 
-    private static boolean mustKeepLock(String pod, LockHolders pods) {
-        return pods.pod(pod).filter(SuspendedCondition::mustKeepLocks).isPresent();
+    private static boolean wouldKeepRunningWithoutLock(String pod, LockHolders pods) {
+        return pods.pod(pod).filter(SuspendedCondition::wouldKeepRunningWithoutLock).isPresent();
     }
 
     private static boolean isAnyCampaigning(LockHolders pods) {

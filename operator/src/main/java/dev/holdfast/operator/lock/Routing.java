@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
  * {@link #decide} implements the table "Where traffic goes" in {@code docs/how-it-works.md}. It keeps no state and
  * makes no remote calls.
  *
- * @param targetPods the pods that get the Service's traffic and the holder label
+ * @param trafficTargets the pods that get the Service's traffic and the holder label
  * @param unreachablePods the pods to mark as unreachable in Redis. A marked holder hands over if an unmarked pod is
  *     waiting
- * @param mayHaveLostHolder whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
+ * @param mayHaveHolderOnLostNode whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
  *     nodes
  * @param needsPeriodicRecheck whether the result can change even if no pod does
  */
 record Routing(
-        List<Pod> targetPods, List<Pod> unreachablePods, boolean mayHaveLostHolder, boolean needsPeriodicRecheck) {
+        List<Pod> trafficTargets, List<Pod> unreachablePods, boolean mayHaveHolderOnLostNode, boolean needsPeriodicRecheck) {
 
     /**
      * A terminating pod that still exists this long after its grace period counts as unreachable, because a healthy
@@ -49,7 +49,7 @@ record Routing(
      * How long a former holder gets to update its pod condition after the operator has set that to false, before the
      * pod counts as unreachable. A sidecar that can reach the API server has done so by then.
      */
-    private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration WITHDRAWN_CLAIM_REPORT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * Computes the routing. It does not check whether the pods are current, so the caller must read them again from the
@@ -75,9 +75,9 @@ record Routing(
                 pod -> unreportedSlots == 0 && claimWithdrawnAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
-                || isOlder(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
+                || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
                 || (isSuperseded.test(pod)
-                        && isOlder(claimWithdrawnAt(pods, pod).orElseThrow(), REPORT_TIMEOUT, now));
+                        && isOlderThan(claimWithdrawnAt(pods, pod).orElseThrow(), WITHDRAWN_CLAIM_REPORT_TIMEOUT, now));
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
@@ -85,31 +85,31 @@ record Routing(
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
-            Predicate<Pod> isRelief = pod ->
+            Predicate<Pod> isReplacement = pod ->
                     !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
-            if (pods.livePods().stream().anyMatch(isRelief)) {
+            if (pods.livePods().stream().anyMatch(isReplacement)) {
                 isUnreachable =
-                        isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isRelief.test(pod)));
+                        isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isReplacement.test(pod)));
             }
         }
 
         // When a Kubernetes node is lost, only its pods that were Ready get a changed status. So any holder that stays
         // unready may be on a lost node.
-        boolean mayHaveLostHolder = holders.stream().anyMatch(isLost)
+        boolean mayHaveHolderOnLostNode = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
                         .anyMatch(heldLease -> withoutTraffic.contains(heldLease.pod())
-                                && isOlder(heldLease.since(), UNREADY_GRACE_PERIOD, now));
+                                && isOlderThan(heldLease.since(), UNREADY_GRACE_PERIOD, now));
         // An unreachable standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys
         // of many locks for days.
-        boolean needsPeriodicRecheck = mayHaveLostHolder
+        boolean needsPeriodicRecheck = mayHaveHolderOnLostNode
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
                 || pods.livePods().stream().anyMatch(isSuperseded.and(isLost.negate()));
         return new Routing(
                 targets,
                 pods.livePods().stream().filter(isUnreachable).toList(),
-                mayHaveLostHolder,
+                mayHaveHolderOnLostNode,
                 needsPeriodicRecheck);
     }
 
@@ -134,13 +134,13 @@ record Routing(
                     || (spec.holders() > 1
                             && LockHolders.condition(pods.lock(), standby)
                                     .map(PodCondition::getLastTransitionTime)
-                                    .filter(time -> !isOlder(time, recently, now))
+                                    .filter(time -> !isOlderThan(time, recently, now))
                                     .isPresent());
         }
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))
                 && readyCondition(holder)
-                        .anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
+                        .anyMatch(unready -> isOlderThan(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
     }
 
     /**
@@ -163,7 +163,7 @@ record Routing(
                 .filter(condition -> "Ready".equals(condition.getType()));
     }
 
-    private static boolean isOlder(@Nullable String time, Duration age, Instant now) {
+    private static boolean isOlderThan(@Nullable String time, Duration age, Instant now) {
         return time != null && Instant.parse(time).plus(age).isBefore(now);
     }
 

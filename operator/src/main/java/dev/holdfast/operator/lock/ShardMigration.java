@@ -62,7 +62,7 @@ final class ShardMigration {
      * spec.
      *
      * @param nodes the Redis nodes; not ready if no configuration may be written for the lock
-     * @param shards the shard count in effect; 0 in other modes, or if none is in effect
+     * @param shardCount the shard count in effect; 0 in other modes, or if none is in effect
      * @param pendingChange why the lock is not Ready although its pods work, such as a pending change of the shard
      *     count
      * @param maxHeldLeaseDuration the longest lease that a pod with this shard count may hold. It can exceed the spec, because
@@ -70,7 +70,7 @@ final class ShardMigration {
      */
     record LockLayout(
             NodeSetResolution nodes,
-            int shards,
+            int shardCount,
             Optional<Waiting> pendingChange,
             Duration maxHeldLeaseDuration,
             ShardResize resize) {
@@ -131,7 +131,7 @@ final class ShardMigration {
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new LockLayout(
-                    waitingFor(nodes, missing),
+                    waitingUnlessAlreadyWaiting(nodes, missing),
                     reportedShardCounts(pods).findAny().orElse(NO_SHARDS),
                     Optional.empty(),
                     lease);
@@ -145,7 +145,7 @@ final class ShardMigration {
             Waiting waiting = new Waiting(REASON_MODE_CHANGING, modeChangeMessage(lock, ofOtherMode.get(), allowed));
             return haveOldLeasesExpired(lock, ofOtherMode.get(), allowed)
                     ? new LockLayout(nodes, wanted, Optional.empty(), lease)
-                    : new LockLayout(waitingFor(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
+                    : new LockLayout(waitingUnlessAlreadyWaiting(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
         }
         int used = isSharded
                 ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods))
@@ -159,7 +159,7 @@ final class ShardMigration {
         if (used == wanted) {
             leaseExpiryWaits.remove(lock.getMetadata().getUid());
             return new LockLayout(
-                    nodes, wanted, isSharded ? checkForMismatchedPods(wanted, pods) : Optional.empty(), longest);
+                    nodes, wanted, isSharded ? checkForPodsWithOtherShardCount(wanted, pods) : Optional.empty(), longest);
         }
         ShardResize resize = ShardResize.of(wanted, pods);
         Waiting change = new Waiting(
@@ -167,7 +167,7 @@ final class ShardMigration {
                 resize.requiresPause()
                         ? "the lock pauses until no pod owns one of its " + used + " shards, and then resumes with "
                                 + wanted
-                        : countChangeMessage(used, wanted, resize.unconfirmedPods(), longest));
+                        : shardCountChangeMessage(used, wanted, resize.unconfirmedPods(), longest));
         return haveOldLeasesExpired(lock, pods.livePods(), longest)
                 ? new LockLayout(nodes, wanted, Optional.empty(), lease)
                 : new LockLayout(nodes, used, Optional.of(change), longest, resize);
@@ -177,7 +177,7 @@ final class ShardMigration {
      * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
      * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
      */
-    private static NodeSetResolution waitingFor(NodeSetResolution nodes, Waiting reason) {
+    private static NodeSetResolution waitingUnlessAlreadyWaiting(NodeSetResolution nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 
@@ -289,7 +289,7 @@ final class ShardMigration {
      * Reports the pods that run with a different shard count. A pod that was created at the moment of a change may
      * still have received the old count.
      */
-    private static Optional<Waiting> checkForMismatchedPods(int count, LockHolders pods) {
+    private static Optional<Waiting> checkForPodsWithOtherShardCount(int count, LockHolders pods) {
         List<Pod> strays = pods.livePods().stream()
                 .filter(pod -> ShardClaims.shardReport(pods.lock(), pod)
                         .filter(report -> report.of() != count)
@@ -303,18 +303,18 @@ final class ShardMigration {
                                 + formatPodNames(strays) + "; delete them"));
     }
 
-    private static String countChangeMessage(int used, int wanted, List<Pod> left, Duration lease) {
-        return left.isEmpty()
+    private static String shardCountChangeMessage(int used, int wanted, List<Pod> remainingPods, Duration lease) {
+        return remainingPods.isEmpty()
                 ? "the lock gets " + wanted + " shards" + leaseExpirySuffix(lease) + "; scale up when it is Ready"
                 : "the lock keeps " + used + " shards until the sidecars of these pods are ready for " + wanted + ": "
-                        + formatPodNames(left)
+                        + formatPodNames(remainingPods)
                         + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
     }
 
-    private static String modeChangeMessage(DistributedLock lock, List<Pod> left, Duration lease) {
-        return left.isEmpty()
+    private static String modeChangeMessage(DistributedLock lock, List<Pod> remainingPods, Duration lease) {
+        return remainingPods.isEmpty()
                 ? "the lock starts in mode " + lock.getSpec().mode() + leaseExpirySuffix(lease)
-                : "no new pod starts while these pods of an earlier lock run in another mode: " + formatPodNames(left)
+                : "no new pod starts while these pods of an earlier lock run in another mode: " + formatPodNames(remainingPods)
                         + "; scale the lock's pods to zero, wait until it is Ready, and scale up";
     }
 

@@ -32,7 +32,7 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
         }
         List<Pod> unconfirmedPods = pods.livePods().stream()
                 .filter(pod ->
-                        mustConfirm(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
+                        mustConfirmShardCount(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
                 .toList();
         return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }
@@ -45,7 +45,7 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
      * Whether the resize must wait for this pod's confirmation. A pod is skipped if the operator had to correct its
      * stale lock condition, because that pod is frozen or disconnected and may never respond.
      */
-    private static boolean mustConfirm(String lock, Pod pod) {
+    private static boolean mustConfirmShardCount(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && LockHolders.condition(lock, pod)
                         .filter(it -> !ConditionReasons.SUPERSEDED.equals(it.getReason()))

@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
  * The mode-specific status of a lock of mode Shards. It records one Event for each pod that has acquired shards, and
  * one for each pod whose former shards now have no owner.
  */
-record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, PauseController.PauseStatus pauseStatus)
+record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, PauseController.PauseStatus pauseStatus)
         implements ModeSpecificStatus {
 
     /**
@@ -43,13 +43,13 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
     }
 
     @Override
-    public int shards() {
-        return division.shards();
+    public int shardCount() {
+        return layout.shardCount();
     }
 
     @Override
     public Optional<NodeSetResolution.Waiting> notReadyReason() {
-        return division.pendingChange();
+        return layout.pendingChange();
     }
 
     @Override
@@ -65,19 +65,19 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
     public void afterWrite(EventRecorder events, HolderChanges holderChanges) {
         recordEventPerPod(events, "Acquired", " acquired ", holderChanges.acquired());
         recordEventPerPod(events, "Released", " no longer holds ", holderChanges.released());
-        degraded().ifPresent(it -> it.recordEventIfNewPods(events, lock));
+        degraded().ifPresent(it -> it.recordEventForNewNonReportingPods(events, lock));
     }
 
     private void recordEventPerPod(EventRecorder events, String reason, String verb, List<Holder> changed) {
-        byPod(changed)
+        groupByPod(changed)
                 .forEach((pod, its) -> events.normal(
                         lock,
                         reason,
-                        shard(its.getFirst()) + "-" + its.getFirst().fencingToken(),
+                        shardNumberOf(its.getFirst()) + "-" + its.getFirst().fencingToken(),
                         pod
                                 + verb
                                 + formatShardNumbers(
-                                        its.stream().map(ShardStatus::shard).toList())));
+                                        its.stream().map(ShardStatus::shardNumberOf).toList())));
     }
 
     @Override
@@ -90,7 +90,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
     }
 
     private void setHeldCondition(Conditions conditions) {
-        int count = shards();
+        int count = shardCount();
         List<Holder> owners = holders();
         List<Integer> free = IntStream.range(0, count)
                 .filter(shard -> !isOwned(shard, owners))
@@ -106,7 +106,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
             message += ", as far as the pods report; see the condition Degraded";
         } else if (lock.getSpec().suspends()) {
             message += ", because the lock has spec.suspend";
-        } else if (division.resize().requiresPause()) {
+        } else if (layout.resize().requiresPause()) {
             message += ", because the number of shards changes";
         } else if (candidates == 0) {
             message += "; " + pods.noCandidatesAdvice();
@@ -118,16 +118,16 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
 
     @Override
     public String readyMessageSuffix() {
-        int idle = pods.candidateCount() - shards();
+        int idle = pods.candidateCount() - shardCount();
         return idle <= 0
                 ? ""
-                : "; " + pods.candidateCount() + " pods share " + shards() + " shards, so at least " + idle
+                : "; " + pods.candidateCount() + " pods share " + shardCount() + " shards, so at least " + idle
                         + " of them get none; raise spec.shards, or run fewer pods";
     }
 
     @Override
     public String formatHeldBy(List<Holder> owners) {
-        return joinAbbreviated(byPod(owners).entrySet().stream()
+        return joinAbbreviated(groupByPod(owners).entrySet().stream()
                 .map(pod -> pod.getKey() + " (" + pod.getValue().size() + ')')
                 .toList());
     }
@@ -144,15 +144,15 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout division, 
                 .collect(joining(", ", numbers.size() == 1 ? "shard " : "shards ", ""));
     }
 
-    private static Map<String, List<Holder>> byPod(List<Holder> owners) {
+    private static Map<String, List<Holder>> groupByPod(List<Holder> owners) {
         return owners.stream().collect(groupingBy(Holder::pod, TreeMap::new, toList()));
     }
 
     private static boolean isOwned(int shard, List<Holder> owners) {
-        return owners.stream().anyMatch(owner -> shard(owner) == shard);
+        return owners.stream().anyMatch(owner -> shardNumberOf(owner) == shard);
     }
 
-    private static int shard(Holder owner) {
+    private static int shardNumberOf(Holder owner) {
         return LockHistory.slotOrZero(owner.slot());
     }
 }

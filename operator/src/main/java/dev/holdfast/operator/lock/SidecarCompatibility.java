@@ -13,11 +13,11 @@ import java.util.Optional;
  * optional one. The quarantine of restarted Redis nodes is therefore shortened only for a required limit. A wrong
  * decision here never breaks mutual exclusion; it can only keep older sidecars from working.
  *
- * @param isLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
+ * @param isLeaseLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
  * @param incompatibleImage the image of a sidecar that has rejected the file. It is remembered as long as any pod has
  *     that image or new pods would get it
  */
-record SidecarCompatibility(boolean isLimitRequired, Optional<String> incompatibleImage) {
+record SidecarCompatibility(boolean isLeaseLimitRequired, Optional<String> incompatibleImage) {
 
     /**
      * The state in which {@code maxLeaseDuration} is optional, so that sidecars of any version accept the lock's file.
@@ -28,22 +28,22 @@ record SidecarCompatibility(boolean isLimitRequired, Optional<String> incompatib
     /**
      * Computes the state for the next version of the lock's file.
      *
-     * @param injected the sidecar image that new pods get
+     * @param injectedImage the sidecar image that new pods get
      */
-    SidecarCompatibility next(String injected, List<Pod> livePods) {
+    SidecarCompatibility next(String injectedImage, List<Pod> livePods) {
         List<String> images =
-                livePods.stream().map(SidecarCompatibility::imageOf).toList();
+                livePods.stream().map(SidecarCompatibility::sidecarImageOf).toList();
         Optional<String> refusing = incompatibleImage
-                .filter(image -> image.equals(withoutRegistry(injected)) || images.contains(image))
+                .filter(image -> image.equals(withoutRegistry(injectedImage)) || images.contains(image))
                 .or(() -> livePods.stream()
-                        .filter(pod -> isLimitRequired && LockHolders.hasRefusedConfiguration(pod))
-                        .map(SidecarCompatibility::imageOf)
+                        .filter(pod -> isLeaseLimitRequired && LockHolders.hasRefusedConfiguration(pod))
+                        .map(SidecarCompatibility::sidecarImageOf)
                         .findAny());
-        boolean areAllCurrent = images.stream().allMatch(withoutRegistry(injected)::equals);
-        return new SidecarCompatibility(refusing.isEmpty() && (isLimitRequired || areAllCurrent), refusing);
+        boolean areAllCurrent = images.stream().allMatch(withoutRegistry(injectedImage)::equals);
+        return new SidecarCompatibility(refusing.isEmpty() && (isLeaseLimitRequired || areAllCurrent), refusing);
     }
 
-    private static String imageOf(Pod pod) {
+    private static String sidecarImageOf(Pod pod) {
         return withoutRegistry(pod.getMetadata().getAnnotations().getOrDefault(TrimAnnotations.SIDECAR_IMAGE, ""));
     }
 

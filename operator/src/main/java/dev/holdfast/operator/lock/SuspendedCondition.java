@@ -43,13 +43,13 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
     /**
      * Computes the condition for the lock's next status.
      *
-     * @param finding the state of the pause on the Redis nodes; empty if the operator has not queried them
+     * @param observedPause the state of the pause on the Redis nodes; empty if the operator has not queried them
      * @param wasConfirmed whether the current status has the condition as True. That is still reliable, because the
      *     operator removes the condition before it removes a pause marker
      */
     static SuspendedCondition of(
-            NodeSetResolution nodes, Optional<PauseState> finding, LockHolders pods, boolean wasConfirmed) {
-        List<ActiveLease> leases = finding.map(PauseState::leases).orElse(List.of());
+            NodeSetResolution nodes, Optional<PauseState> observedPause, LockHolders pods, boolean wasConfirmed) {
+        List<ActiveLease> leases = observedPause.map(PauseState::leases).orElse(List.of());
         List<String> holders = Stream.concat(
                         leases.stream().map(ActiveLease::pod),
                         pods.holderPods().stream().map(pod -> pod.getMetadata().getName()))
@@ -60,10 +60,10 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         if (nodes instanceof NodeSetResolution.Waiting(var reason, var message)) {
             return unconfirmed(reason, "the operator cannot pause the lock on its Redis nodes: " + message + held);
         }
-        if (finding.isEmpty()) {
+        if (observedPause.isEmpty()) {
             return unconfirmed("Suspending", "the operator begins to pause the lock" + held);
         }
-        PauseState found = finding.get();
+        PauseState found = observedPause.get();
         // Once confirmed, a pause stays confirmed until a holder appears. Losing the quorum does not disprove it,
         // because Redis nodes that are unresponsive or in quarantine grant no leases.
         boolean isUndisputed =
@@ -94,7 +94,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         }
         List<String> keeping = holders.stream()
                 .filter(name ->
-                        pods.pod(name).filter(SuspendedCondition::mustKeepLocks).isPresent())
+                        pods.pod(name).filter(SuspendedCondition::wouldKeepRunningWithoutLock).isPresent())
                 .toList();
         if (!keeping.isEmpty()) {
             return unconfirmed(
@@ -119,7 +119,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
      * Whether the pod's containers would keep running if it lost a lock, so that the operator must not take the lock
      * away. That applies to a pod with {@code WhenHeld} but without {@code on-lost: Stop}.
      */
-    static boolean mustKeepLocks(Pod pod) {
+    static boolean wouldKeepRunningWithoutLock(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();
         return !LockHolders.isTerminated(pod)
                 && Start.WhenHeld.name().equals(annotations.get(PodContract.START_ANNOTATION))

@@ -32,7 +32,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
      * How long after the end of a term the pod's state is still trusted to explain it. Later, that state may belong to
      * a later term, and the pod's deletion may have another cause.
      */
-    private static final Duration MAX_EVIDENCE_AGE = Duration.ofMinutes(1);
+    private static final Duration MAX_AGE_TO_INFER_END_REASON = Duration.ofMinutes(1);
 
     /** The tolerance for comparing times, because the timestamps of conditions have whole seconds. */
     private static final Duration TIMESTAMP_TOLERANCE = Duration.ofSeconds(1);
@@ -71,7 +71,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /** Whether the lock's history says that Redis has shown the end of this lease. */
-    static boolean wasContradicted(DistributedLock lock, HeldLease heldLease) {
+    static boolean historyShowsLeaseEndedOnRedis(DistributedLock lock, HeldLease heldLease) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.history()))
                 .flatMap(List::stream)
@@ -80,7 +80,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /** Whether Redis has shown the end of a term that its pod still reports. */
-    boolean isContradicted(Turn term) {
+    boolean isContradictedByRedis(Turn term) {
         return pods.contradictedLeases().stream().anyMatch(heldLease -> isLeaseOfTerm(heldLease, term));
     }
 
@@ -109,11 +109,11 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
         }
-        if (isContradicted(term) || pod.filter(pods::isClaimWithdrawn).isPresent()) {
+        if (isContradictedByRedis(term) || pod.filter(pods::isClaimWithdrawn).isPresent()) {
             return CONTRADICTED_BY_REDIS.applyTo(term, until);
         }
-        Optional<EndReason> requested = pod.flatMap(it -> reasonFromRequest(it, term));
-        if (until.plus(MAX_EVIDENCE_AGE).isBefore(now)) {
+        Optional<EndReason> requested = pod.flatMap(it -> reasonFromHandoverRequest(it, term));
+        if (until.plus(MAX_AGE_TO_INFER_END_REASON).isBefore(now)) {
             return requested.orElse(OBSERVED_TOO_LATE).applyTo(term, until);
         }
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
@@ -137,7 +137,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         Instant until = parseTimeOrNow(term.until());
         if (!now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
                 && pods.pod(term.pod())
-                        .filter(pod -> keepsOnlyOtherShards(pod, term))
+                        .filter(pod -> ownsOtherShardsButNotThisOne(pod, term))
                         .isPresent()) {
             return SHARD_RELEASED.applyTo(term, until);
         }
@@ -152,7 +152,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private EndReason reasonFromPod(Pod pod, Turn term, String reportedSince, Instant until) {
-        if (keepsOnlyOtherShards(pod, term)) {
+        if (ownsOtherShardsButNotThisOne(pod, term)) {
             // Owning other shards does not prove a graceful release, because the pod may have acquired them after a
             // crash.
             String lastRenewal =
@@ -171,7 +171,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                         it -> !parseTimeOrNow(it.getLastTransitionTime()).isAfter(until.plus(TIMESTAMP_TOLERANCE)))
                 .isPresent();
         if (cause == Cause.STOPPING && isReported) {
-            return reasonFromRequest(pod, term).orElse(new EndReason("Released", "its pod or its sidecar ended"));
+            return reasonFromHandoverRequest(pod, term).orElse(new EndReason("Released", "its pod or its sidecar ended"));
         }
         if (LockHolders.isTerminated(pod)
                 || LockHolders.hasSidecarExitedSince(reportedSince, pod)
@@ -181,15 +181,15 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (cause == Cause.NO_QUORUM) {
             return new EndReason("LostQuorum", "too few Redis nodes renewed the lock");
         }
-        return reasonFromRequest(pod, term)
-                .orElseGet(() -> isReported ? reasonWithoutRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
+        return reasonFromHandoverRequest(pod, term)
+                .orElseGet(() -> isReported ? reasonWithoutHandoverRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
     }
 
     /**
      * Determines why a term ended when the sidecar reported its end without a hand-over request. An unknown cause
      * yields a plain "Released".
      */
-    private EndReason reasonWithoutRequest(Pod pod, Turn term, @Nullable Cause cause, Instant until) {
+    private EndReason reasonWithoutHandoverRequest(Pod pod, Turn term, @Nullable Cause cause, Instant until) {
         Duration maxHold = spec.maxHold();
         if (cause == Cause.UNHEALTHY) {
             return new EndReason("Unhealthy", "its application was not healthy or did not run");
@@ -210,7 +210,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         return new EndReason("Released", null);
     }
 
-    private Optional<EndReason> reasonFromRequest(Pod pod, Turn term) {
+    private Optional<EndReason> reasonFromHandoverRequest(Pod pod, Turn term) {
         String cause = HandoverCause.recordedCause(pods.lock(), pod, term.fencingToken())
                 .map(HandoverCause::historyMessage)
                 .orElse("on request");
@@ -221,7 +221,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                         : new EndReason("HandedOver", cause));
     }
 
-    private boolean keepsOnlyOtherShards(Pod pod, Turn term) {
+    private boolean ownsOtherShardsButNotThisOne(Pod pod, Turn term) {
         return ShardClaims.shardReport(pods.lock(), pod)
                 .filter(report -> report.shards().stream()
                         .noneMatch(owned -> owned.shard() == LockHistory.slotOrZero(term.slot())

@@ -32,7 +32,7 @@ final class TrafficRouter {
      * The TTL of the Redis entry that marks a pod as unreachable. It exceeds the resync period, so the operator's
      * leader refreshes its entries in time, while those of a former leader expire.
      */
-    static final Duration MARK_TTL = Duration.ofMinutes(3);
+    static final Duration UNREACHABLE_MARK_TTL = Duration.ofMinutes(3);
 
     /**
      * The interval at which an unsettled routing is checked again. Unreachable pods are also marked again in Redis at
@@ -45,7 +45,7 @@ final class TrafficRouter {
      * of the API server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move
      * to whichever pod recovers or reports first.
      */
-    private static final Duration OUTAGE_RECOVERY_PERIOD = Duration.ofSeconds(40);
+    private static final Duration MARK_RETENTION_AFTER_OUTAGE = Duration.ofSeconds(40);
 
     /** Marks a pod as unreachable on the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
     interface UnreachableMarker {
@@ -54,14 +54,14 @@ final class TrafficRouter {
 
     /** The unreachable marks that were last written for one lock. Times are on the monotonic clock, in nanoseconds. */
     private record UnreachableMarks(
-            UnreachableMarker marker, Set<String> pods, long writtenAtNanos, long keptUntilNanos) {}
+            UnreachableMarker marker, Set<String> pods, long writtenAtNanos, long retainMarksUntilNanos) {}
 
-    private final LiveReads reads;
+    private final LiveReads liveReads;
     private final LongSupplier nanoClock;
-    private final Map<String, UnreachableMarks> marksByLockUid = new HashMap<>();
+    private final Map<String, UnreachableMarks> unreachableMarksByLockUid = new HashMap<>();
 
-    TrafficRouter(LiveReads reads, LongSupplier nanoClock) {
-        this.reads = reads;
+    TrafficRouter(LiveReads liveReads, LongSupplier nanoClock) {
+        this.liveReads = liveReads;
         this.nanoClock = nanoClock;
     }
 
@@ -69,7 +69,7 @@ final class TrafficRouter {
      * Routes the lock's traffic to its holders, and marks its unreachable pods in Redis. May block on the API server.
      *
      * @param marker writes the marks; empty to reuse the last one
-     * @param expose points the lock's Service and holder label at the given pods
+     * @param routeTo points the lock's Service and holder label at the given pods
      * @return the delay until the next call; empty if no timer is needed
      */
     Optional<Duration> update(
@@ -77,24 +77,24 @@ final class TrafficRouter {
             LockHolders cached,
             Instant now,
             Optional<UnreachableMarker> marker,
-            BiConsumer<LockHolders, List<Pod>> expose) {
+            BiConsumer<LockHolders, List<Pod>> routeTo) {
         LockHolders pods = cached;
         Routing routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
         boolean routesByRedis = !cached.renewingUnreportedHolders().isEmpty();
-        boolean readsFirst = routesByRedis || routing.mayHaveLostHolder();
+        boolean readsFirst = routesByRedis || routing.mayHaveHolderOnLostNode();
         if (!readsFirst) {
-            expose.accept(pods, routing.targetPods());
+            routeTo.accept(pods, routing.trafficTargets());
         }
         try {
             if (readsFirst || !routing.unreachablePods().isEmpty()) {
-                pods = reads.readPods(cached);
+                pods = liveReads.readPods(cached);
                 routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
             }
             if (readsFirst) {
-                expose.accept(pods, routing.targetPods());
+                routeTo.accept(pods, routing.trafficTargets());
             }
-            if (routing.mayHaveLostHolder()) {
-                routing = Routing.decide(lock.getSpec(), pods, reads.findLostKubernetesNodes(pods.livePods()), now);
+            if (routing.mayHaveHolderOnLostNode()) {
+                routing = Routing.decide(lock.getSpec(), pods, liveReads.findLostKubernetesNodes(pods.livePods()), now);
             }
         } catch (KubernetesClientException e) {
             log.atWarn()
@@ -102,40 +102,40 @@ final class TrafficRouter {
                     .log(
                             "cannot check or show the pods of a lock through the API server, so the lock stays where it is; the operator tries again");
             if (readsFirst && !routesByRedis) {
-                expose.accept(pods, routing.targetPods());
+                routeTo.accept(pods, routing.trafficTargets());
             }
             return Optional.of(RECHECK_INTERVAL);
         }
-        boolean isRecovering = syncMarks(
+        boolean isRecovering = syncUnreachableMarks(
                 lock.getMetadata().getUid(), marker, routing, pods.livePods().size());
         return routing.needsPeriodicRecheck() || isRecovering ? Optional.of(RECHECK_INTERVAL) : Optional.empty();
     }
 
     /**
      * Marks the lock's unreachable pods in Redis, and removes the marks of the others. Returns whether any reachable
-     * pod stays marked because of {@link #OUTAGE_RECOVERY_PERIOD}.
+     * pod stays marked because of {@link #MARK_RETENTION_AFTER_OUTAGE}.
      */
-    private synchronized boolean syncMarks(String uid, Optional<UnreachableMarker> given, Routing routing, int living) {
+    private synchronized boolean syncUnreachableMarks(String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {
         long now = nanoClock.getAsLong();
-        if (given.isPresent() && !marksByLockUid.containsKey(uid)) {
-            marksByLockUid.values().removeIf(marks -> now - marks.writtenAtNanos > MARK_TTL.toNanos());
-            marksByLockUid.put(uid, new UnreachableMarks(given.get(), Set.of(), now, now));
+        if (given.isPresent() && !unreachableMarksByLockUid.containsKey(uid)) {
+            unreachableMarksByLockUid.values().removeIf(marks -> now - marks.writtenAtNanos > UNREACHABLE_MARK_TTL.toNanos());
+            unreachableMarksByLockUid.put(uid, new UnreachableMarks(given.get(), Set.of(), now, now));
         }
-        UnreachableMarks last = marksByLockUid.get(uid);
+        UnreachableMarks last = unreachableMarksByLockUid.get(uid);
         if (last == null) {
             return false;
         }
         UnreachableMarker marker = given.orElse(last.marker);
         List<Pod> unreachable = routing.unreachablePods();
-        long keptUntilNanos = living > 1 && unreachable.size() == living
-                ? now + OUTAGE_RECOVERY_PERIOD.toNanos()
-                : last.keptUntilNanos;
+        long retainMarksUntilNanos = livePodCount > 1 && unreachable.size() == livePodCount
+                ? now + MARK_RETENTION_AFTER_OUTAGE.toNanos()
+                : last.retainMarksUntilNanos;
         // After an outage, stop keeping the standbys marked as unreachable if a holder has recovered but is unready.
         // That holder needs a successor, and a successor that is still marked would pass the lock back.
-        boolean keepsMarks = keptUntilNanos - now > 0
-                && routing.targetPods().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
+        boolean keepsMarks = retainMarksUntilNanos - now > 0
+                && routing.trafficTargets().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());
-        routing.targetPods().forEach(pod -> pods.remove(Routing.podName(pod)));
+        routing.trafficTargets().forEach(pod -> pods.remove(Routing.podName(pod)));
         unreachable.forEach(pod -> pods.add(Routing.podName(pod)));
         if (!last.pods.containsAll(pods)) {
             log.atWarn()
@@ -144,8 +144,8 @@ final class TrafficRouter {
         }
         if (!last.pods.equals(pods) || now - last.writtenAtNanos >= RECHECK_INTERVAL.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
-            pods.forEach(pod -> marker.mark(pod, MARK_TTL));
-            marksByLockUid.put(uid, new UnreachableMarks(marker, pods, now, keptUntilNanos));
+            pods.forEach(pod -> marker.mark(pod, UNREACHABLE_MARK_TTL));
+            unreachableMarksByLockUid.put(uid, new UnreachableMarks(marker, pods, now, retainMarksUntilNanos));
         }
         return pods.size() > unreachable.size();
     }

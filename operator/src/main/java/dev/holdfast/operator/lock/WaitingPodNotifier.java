@@ -60,7 +60,7 @@ final class WaitingPodNotifier {
 
     private static final class LockEventState {
         /** The last Event of each waiting pod, by pod uid. */
-        private final Map<String, SentEvent> sentEvents = new HashMap<>();
+        private final Map<String, SentEvent> lastEventByPodUid = new HashMap<>();
 
         private long windowStartNanos;
         private int eventsInWindow;
@@ -102,15 +102,15 @@ final class WaitingPodNotifier {
             LockEventState first = new LockEventState(now);
             // If the status is current, an earlier leader has already sent these Events. A restart of the operator must
             // not repeat them.
-            if (isStatusCurrent(lock, holders)) {
-                waiting.forEach(pod -> first.sentEvents.put(uid(pod), new SentEvent(message, now)));
+            if (statusMatchesPods(lock, holders)) {
+                waiting.forEach(pod -> first.lastEventByPodUid.put(uid(pod), new SentEvent(message, now)));
             }
             return first;
         });
         state.lastUsedNanos = now;
         forgetDeletedLocks(now);
         Set<String> uids = waiting.stream().map(WaitingPodNotifier::uid).collect(Collectors.toSet());
-        state.sentEvents.keySet().retainAll(uids);
+        state.lastEventByPodUid.keySet().retainAll(uids);
         if (holders.leases().isEmpty() && !isSuspended) {
             return true;
         }
@@ -121,18 +121,18 @@ final class WaitingPodNotifier {
         SentEvent never = new SentEvent("", now - 2 * EVENT_REPEAT_INTERVAL.toNanos());
         List<Pod> due = waiting.stream()
                 .filter(pod -> {
-                    SentEvent sent = state.sentEvents.getOrDefault(uid(pod), never);
+                    SentEvent sent = state.lastEventByPodUid.getOrDefault(uid(pod), never);
                     return !sent.message.equals(message) || now - sent.sentAtNanos >= EVENT_REPEAT_INTERVAL.toNanos();
                 })
                 .sorted(Comparator.comparingLong(
-                        pod -> state.sentEvents.getOrDefault(uid(pod), never).sentAtNanos - now))
+                        pod -> state.lastEventByPodUid.getOrDefault(uid(pod), never).sentAtNanos - now))
                 .toList();
         for (Pod pod : due) {
             if (state.eventsInWindow == MAX_EVENTS_PER_WINDOW) {
                 return false;
             }
             state.eventsInWindow++;
-            state.sentEvents.put(uid(pod), new SentEvent(message, now));
+            state.lastEventByPodUid.put(uid(pod), new SentEvent(message, now));
             eventSink.accept(pod, message);
         }
         return true;
@@ -155,7 +155,7 @@ final class WaitingPodNotifier {
                 && "Pending".equals(pod.getStatus().getPhase());
     }
 
-    private static boolean isStatusCurrent(DistributedLock lock, LockHolders holders) {
+    private static boolean statusMatchesPods(DistributedLock lock, LockHolders holders) {
         DistributedLockStatus status = lock.getStatus();
         if (status == null || status.candidates() != holders.candidateCount()) {
             return false;

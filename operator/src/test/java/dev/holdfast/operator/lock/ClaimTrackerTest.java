@@ -243,7 +243,7 @@ class ClaimTrackerTest {
     }
 
     private LockHolders compare() {
-        return watch.compare(LockHolders.of("books", List.copyOf(pods.values())), lease, 2);
+        return watch.updateAndCheckReports(LockHolders.of("books", List.copyOf(pods.values())), lease, 2);
     }
 
     private void hold(String pod, long token, int slot) {

@@ -38,7 +38,7 @@ class DegradedPodsTest {
     void fieldFitsTheDefinition() {
         List<String> names = IntStream.range(0, 1000).mapToObj(i -> "pod-" + i).toList();
 
-        assertThat(new DegradedCondition("PodNotReporting", "", names).pods())
+        assertThat(new DegradedCondition("PodNotReporting", "", names).affectedPods())
                 .isEqualTo(names.subList(0, DistributedLockStatus.MOST_DEGRADED_PODS));
     }
 

@@ -222,7 +222,7 @@ class LockHistoryTest {
                         heldLease.token(),
                         heldLease.since()))
                 .toList();
-        history = LockHistory.next(history, known, holders, new TermEndReasons(spec, present, now));
+        history = LockHistory.nextHistory(history, known, holders, new TermEndReasons(spec, present, now));
         known = holders;
         return history;
     }

@@ -132,7 +132,7 @@ class ShardClaimsTest {
                         heldLease.token(),
                         heldLease.since()))
                 .toList();
-        history = LockHistory.next(
+        history = LockHistory.nextHistory(
                 history, known, holders, new TermEndReasons(lock.getSpec(), owners, START.plusSeconds(second)));
         known = holders;
     }

@@ -195,8 +195,8 @@ class ShardMigrationTest {
                 : lockLayout.pendingChange().map(Waiting::reason).orElse("Ready");
         var ready = new ConditionBuilder().withType("Ready").withReason(reason).build();
         lock.setStatus(new DistributedLockStatus(
-                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, lockLayout.shards()));
-        return lockLayout.shards() + " " + reason;
+                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, lockLayout.shardCount()));
+        return lockLayout.shardCount() + " " + reason;
     }
 
     private static Ready ready(Optional<Sharing> sharing) {

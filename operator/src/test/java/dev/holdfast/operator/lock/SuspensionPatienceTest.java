@@ -24,7 +24,7 @@ class SuspensionPatienceTest {
                 ShardedPods.running("a", ShardedPods.AFTER_LOCK_CREATION, "orders=16"), new ShardReport(16, List.of()));
         owner.getStatus().getConditions().getFirst().setMessage(message + "holds 8 of 16 shards of orders");
 
-        assertThat(PauseController.displacementTimeout(
+        assertThat(PauseController.timeoutBeforeBlockingRenewal(
                         ShardedPods.lock("{mode: Shards, shards: 32, " + fields + "}"), Optional.of(owner)))
                 .hasSeconds(seconds);
     }

@@ -185,7 +185,7 @@ class TrafficRouterTest {
         clock.addAndGet(again.toNanos());
         update("waits");
 
-        assertThat(marks).containsExactly(TrafficRouter.MARK_TTL, TrafficRouter.MARK_TTL, Duration.ZERO);
+        assertThat(marks).containsExactly(TrafficRouter.UNREACHABLE_MARK_TTL, TrafficRouter.UNREACHABLE_MARK_TTL, Duration.ZERO);
     }
 
     @Test

@@ -148,7 +148,7 @@ final class SimulatedReconciler {
     }
 
     private LockHolders readHolders(DistributedLock lock) {
-        LockHolders rest = ClaimVerifier.applyRecordedResults(lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders rest = ClaimVerifier.applyEarlierCheckResults(lock, LockHolders.of(LOCK, caches.pods));
         if (claims == null) {
             claims = new ClaimTracker(
                     NODES,
@@ -156,7 +156,7 @@ final class SimulatedReconciler {
                     rest.renewingUnreportedHolders(),
                     world.time().nanos());
         }
-        LockHolders checked = claims.compare(
+        LockHolders checked = claims.updateAndCheckReports(
                 rest, lock.getSpec().leaseDuration(), lock.getSpec().holders());
         return world.bug() == PlantedBug.NO_ROUTE_BY_REDIS
                 ? checked.contradictedBy(_ -> false, checked.unreportedHolders(), Set.of())
@@ -194,12 +194,12 @@ final class SimulatedReconciler {
             return;
         }
         syncedVersion = caches.podsVersion;
-        LockHolders holders = ClaimVerifier.applyRecordedResults(caches.lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders holders = ClaimVerifier.applyEarlierCheckResults(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     caches.lock.getSpec(), holders, Set.of(), world.time().instant());
-            writes.expose(holders, routing.targetPods());
+            writes.expose(holders, routing.trafficTargets());
         }
     }
 }

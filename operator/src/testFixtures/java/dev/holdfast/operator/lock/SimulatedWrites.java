@@ -99,12 +99,12 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
                         heldLease.since(),
                         null))
                 .toList();
-        var history = LockHistory.next(
+        var history = LockHistory.nextHistory(
                 before.map(DistributedLockStatus::history).orElse(List.of()),
                 before.map(LockStatusWriter::holders).orElse(List.of()),
                 holders,
                 new TermEndReasons(lock.getSpec(), pods, world.time().instant()));
-        List<String> named = degraded.map(DegradedCondition::pods).orElse(List.of());
+        List<String> named = degraded.map(DegradedCondition::affectedPods).orElse(List.of());
         DistributedLockStatus status = new DistributedLockStatus(
                 conditions.list(), null, holders, null, 0, 0, 1, history, null, null, null, null, null, named);
         if (status.equals(lock.getStatus())) {
@@ -115,7 +115,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         }
         world.logEvent(replica + " writes the status: holders "
                 + holders.stream().map(Holder::pod).toList()
-                + degraded.map(it -> ", " + it.reason() + " " + it.pods()).orElse("")
+                + degraded.map(it -> ", " + it.reason() + " " + it.affectedPods()).orElse("")
                 + (hasQuorum ? "" : ", " + NO_QUORUM));
         world.api().writeStatus(status);
         return true;
