@@ -33,7 +33,7 @@ record HolderStatus(
                         hasMultipleSlots() ? heldLease.slot() : null,
                         heldLease.token(),
                         heldLease.since(),
-                        crossClusterStatus.cluster().orElse(null)))
+                        crossClusterStatus.localClusterName().orElse(null)))
                 .toList();
     }
 

@@ -257,7 +257,7 @@ final class LockReconciliation {
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
         NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentConfiguration);
-        nodes = SharingRules.blockIfSharedSetNotNamed(nodes, missingSharedSetReference, configurationUnlessOrphaned);
+        nodes = SharingRules.blockUnlessLockNamesSharedSet(nodes, missingSharedSetReference, configurationUnlessOrphaned);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, configurationUnlessOrphaned);
         nodes = SharingRules.isFirstConfigurationFor(nodes, configurationUnlessOrphaned)
                 ? dependencies.nodeSetSelector.checkLockIsNotSharedElsewhere(lock, nodes)

@@ -86,7 +86,7 @@ final class LockStatusWriter {
                 conditions -> setReadyConditions(
                         nodes,
                         pods,
-                        modeStatus.notReadyReason().or(crossClusterStatus::sharedSetNotNamed),
+                        modeStatus.notReadyReason().or(crossClusterStatus::missingSharedSetReference),
                         modeStatus.readyMessageSuffix(),
                         restartAdvice,
                         conditions));
@@ -153,8 +153,8 @@ final class LockStatusWriter {
                         everywhere,
                         new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
                 modeStatus.pauseStatus().mayHavePauseMarker() ? true : null,
-                crossClusterStatus.cluster().orElse(null),
-                crossClusterStatus.standby().map(StandbyReadyCondition::clusters).orElse(null),
+                crossClusterStatus.localClusterName().orElse(null),
+                crossClusterStatus.standbyReadyCondition().map(StandbyReadyCondition::clusters).orElse(null),
                 crossClusterStatus.handover().map(ClusterHandover::request).orElse(null),
                 modeStatus.shardCount() == 0 ? null : modeStatus.shardCount(),
                 modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null));

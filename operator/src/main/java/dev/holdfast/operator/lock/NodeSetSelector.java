@@ -130,7 +130,7 @@ final class NodeSetSelector {
                         .list()
                         .getItems()
                 : known.list(namespace, _ -> true).toList();
-        return SharingRules.checkSharedSetIsNamed(
+        return SharingRules.checkLockNamesSharedSet(
                 lock,
                 sets,
                 set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
@@ -157,7 +157,7 @@ final class NodeSetSelector {
                 .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.publishedNote(set, name)).stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.checkSharedSetIsNamed(
+                .or(() -> SharingRules.checkLockNamesSharedSet(
                         lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .findNodeSetName(namespace, name)

@@ -33,9 +33,9 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
     private static final String RETRY_ADVICE =
             "; to ask again, change the annotation, for example by a word after the name";
 
-    private static final int MAX_REQUEST_CHARS = 300;
+    private static final int MAX_ANNOTATION_VALUE_CHARS = 300;
 
-    boolean isDone() {
+    boolean hasSucceeded() {
         return reason.equals(TYPE);
     }
 
@@ -58,10 +58,10 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
             return Optional.empty();
         }
         String requestText = text.substring(
-                0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_REQUEST_CHARS)));
+                0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_ANNOTATION_VALUE_CHARS)));
         Optional<ClusterHandover> before =
                 fromStatus(lock).filter(it -> it.request.request().equals(requestText));
-        if (before.filter(it -> it.isDone() || it.reason.equals(REASON_FAILED)).isPresent()) {
+        if (before.filter(it -> it.hasSucceeded() || it.reason.equals(REASON_FAILED)).isPresent()) {
             return before;
         }
         if (!isShared || lock.getSpec().mode() != Mode.Leader) {
@@ -108,11 +108,11 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                             null,
                             StandbyReadyCondition.REASON_NO_STANDBY,
                             "the request waits until cluster " + cluster + " has a candidate")
-                    : requested(requestText, lease);
+                    : awaitingHolder(requestText, lease);
         });
     }
 
-    private static ClusterHandover requested(String requestText, ActiveLease lease) {
+    private static ClusterHandover awaitingHolder(String requestText, ActiveLease lease) {
         return of(
                 requestText,
                 lease.token(),
@@ -156,13 +156,13 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                 .map(cluster ->
                         ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, "")))
                 .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet
-                        ? onSharedSet.request().stream()
+                        ? onSharedSet.handoverRequest().stream()
                         : Stream.empty());
         return sharedLock
                 .lease()
                 .flatMap(lease -> Stream.concat(pendingRequest(lock).stream(), others)
-                        .filter(request -> request.token() == lease.token())
+                        .filter(request -> request.holderToken() == lease.token())
                         .findFirst())
-                .map(request -> new ResignRequest(request.token(), Sharing.holder("", request.cluster())));
+                .map(request -> new ResignRequest(request.holderToken(), Sharing.holder("", request.targetCluster())));
     }
 }

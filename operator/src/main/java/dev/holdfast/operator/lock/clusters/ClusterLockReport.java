@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  */
 sealed interface ClusterLockReport {
 
-    Pattern SHARED_SET_FORMAT = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
+    Pattern ON_SHARED_SET_TEXT_PATTERN = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
 
     /** The cluster has no lock of this name, or one that none of its pods can hold. */
     record NoLock() implements ClusterLockReport {}
@@ -21,32 +21,32 @@ sealed interface ClusterLockReport {
     /**
      * The cluster has the lock on the shared node set.
      *
-     * @param candidates how many of the cluster's pods have a running sidecar
+     * @param candidateCount how many of the cluster's pods have a running sidecar
      */
-    record OnSharedSet(int candidates, Optional<MoveRequest> request) implements ClusterLockReport {}
+    record OnSharedSet(int candidateCount, Optional<MoveRequest> handoverRequest) implements ClusterLockReport {}
 
     /** A user's request that the holder with this fencing token hand the lock over to a cluster. */
-    record MoveRequest(long token, String cluster) {}
+    record MoveRequest(long holderToken, String targetCluster) {}
 
-    default String text() {
+    default String serialize() {
         return switch (this) {
             case NoLock _ -> "";
             case OnOtherNodes _ -> "outside";
             case OnSharedSet(var candidates, var request) ->
                 candidates
-                        + request.map(it -> "," + it.token() + ',' + it.cluster())
+                        + request.map(it -> "," + it.holderToken() + ',' + it.targetCluster())
                                 .orElse("");
         };
     }
 
     /**
-     * Parses the result of {@link #text}. An unknown format, as a later version may write it, is parsed as
+     * Parses the result of {@link #serialize}. An unknown format, as a later version may write it, is parsed as
      * {@link NoLock}.
      */
     static ClusterLockReport parse(String text) {
-        Matcher found = SHARED_SET_FORMAT.matcher(text);
+        Matcher found = ON_SHARED_SET_TEXT_PATTERN.matcher(text);
         if (!found.matches()) {
-            return text.equals(new OnOtherNodes().text()) ? new OnOtherNodes() : new NoLock();
+            return text.equals(new OnOtherNodes().serialize()) ? new OnOtherNodes() : new NoLock();
         }
         return new OnSharedSet(
                 Integer.parseInt(found.group(1)),

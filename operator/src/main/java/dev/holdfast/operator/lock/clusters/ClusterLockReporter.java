@@ -23,18 +23,18 @@ import java.util.stream.Stream;
  * Builds the {@link ClusterLockReport} of each lock in this cluster. It reads the same cache as the reconciler, so it knows
  * every lock that has a configuration.
  *
- * @param locks returns the locks of a namespace
- * @param pods returns the pods of a namespace that have a sidecar injected
+ * @param locksInNamespace returns the locks of a namespace
+ * @param podsInNamespace returns the pods of a namespace that have a sidecar injected
  */
 public record ClusterLockReporter(
-        Function<String, Stream<DistributedLock>> locks,
-        Function<String, Stream<Pod>> pods,
+        Function<String, Stream<DistributedLock>> locksInNamespace,
+        Function<String, Stream<Pod>> podsInNamespace,
         Consumer<ResourceID> onChange)
         implements SharedSets.LocalLocks {
 
     @Override
     public Set<String> lockNamesOn(RedisNodeSet set) {
-        return locks.apply(set.getMetadata().getNamespace())
+        return locksInNamespace.apply(set.getMetadata().getNamespace())
                 .filter(lock ->
                         set.getMetadata().getName().equals(lock.getSpec().nodeSet()))
                 .map(lock -> lock.getMetadata().getName())
@@ -45,7 +45,7 @@ public record ClusterLockReporter(
     public Map<String, String> notesToPublish(RedisNodeSet set) {
         String name = set.getMetadata().getName();
         Map<String, List<Pod>> podsByLock = new HashMap<>();
-        pods.apply(set.getMetadata().getNamespace())
+        podsInNamespace.apply(set.getMetadata().getNamespace())
                 .forEach(pod -> LockHolders.locksOf(pod).stream()
                         // Skip invalid lock names, because users can write arbitrary text into the annotation.
                         .filter(lock -> lock.matches("[-a-z0-9]{1,63}"))
@@ -59,14 +59,14 @@ public record ClusterLockReporter(
                 LockHolders.of(lock, its).livePodsOnOtherNodeSet(name).findAny().isPresent()
                         ? new ClusterLockReport.OnOtherNodes()
                         : new ClusterLockReport.NoLock()));
-        locks.apply(set.getMetadata().getNamespace()).forEach(lock -> {
+        locksInNamespace.apply(set.getMetadata().getNamespace()).forEach(lock -> {
             String own = lock.getMetadata().getName();
             notes.put(own, reportFor(lock, name, LockHolders.of(own, podsByLock.getOrDefault(own, List.of()))));
         });
         return notes.entrySet().stream()
                 .filter(note -> !(note.getValue() instanceof ClusterLockReport.NoLock))
                 .collect(Collectors.toUnmodifiableMap(
-                        Map.Entry::getKey, note -> note.getValue().text()));
+                        Map.Entry::getKey, note -> note.getValue().serialize()));
     }
 
     private static ClusterLockReport reportFor(DistributedLock lock, String set, LockHolders pods) {

@@ -14,19 +14,19 @@ import java.util.Optional;
 /**
  * The part of a lock's status that concerns other clusters.
  *
- * @param cluster the name of this cluster; empty unless it shares the lock
+ * @param localClusterName the name of this cluster; empty unless it shares the lock
  * @param remoteHolder the holder, if it runs in another cluster
  * @param pausingClusters the other clusters that have paused the lock
- * @param sharedSetNotNamed the reason to wait if clusters share a node set that the lock's {@code spec.nodeSet} should
+ * @param missingSharedSetReference the reason to wait if clusters share a node set that the lock's {@code spec.nodeSet} should
  *     name, but does not
  */
 public record CrossClusterStatus(
-        Optional<String> cluster,
+        Optional<String> localClusterName,
         Optional<Holder> remoteHolder,
         List<String> pausingClusters,
-        Optional<StandbyReadyCondition> standby,
+        Optional<StandbyReadyCondition> standbyReadyCondition,
         Optional<ClusterHandover> handover,
-        Optional<NodeSetResolution.Waiting> sharedSetNotNamed) {
+        Optional<NodeSetResolution.Waiting> missingSharedSetReference) {
 
     /**
      * Combines this cluster's pods with what the Redis nodes show of the other clusters.
@@ -39,7 +39,7 @@ public record CrossClusterStatus(
             Optional<String> cluster,
             Optional<SharedLock> sharedLock,
             LockHolders pods,
-            Optional<NodeSetResolution.Waiting> sharedSetNotNamed) {
+            Optional<NodeSetResolution.Waiting> missingSharedSetReference) {
         return new CrossClusterStatus(
                 cluster,
                 remoteLease(sharedLock).filter(_ -> pods.leases().isEmpty()).map(CrossClusterStatus::toStatusHolder),
@@ -48,7 +48,7 @@ public record CrossClusterStatus(
                         .map(it -> StandbyReadyCondition.of(lock, pods, it))
                         .orElse(StandbyReadyCondition.UNKNOWN)),
                 ClusterHandover.next(lock, cluster.isPresent(), sharedLock),
-                sharedSetNotNamed);
+                missingSharedSetReference);
     }
 
     public boolean isPausedByOtherCluster() {
@@ -56,8 +56,8 @@ public record CrossClusterStatus(
     }
 
     public void addTo(Conditions conditions) {
-        standby.ifPresent(it -> conditions.set(StandbyReadyCondition.TYPE, it.isReady(), it.reason(), it.message()));
-        handover.ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
+        standbyReadyCondition.ifPresent(it -> conditions.set(StandbyReadyCondition.TYPE, it.isReady(), it.reason(), it.message()));
+        handover.ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.hasSucceeded(), it.reason(), it.message()));
     }
 
     /**

@@ -55,10 +55,10 @@ public final class SharingRules {
      * Returns why the lock must wait if it should name a shared node set and does not (rule 1 of this class).
      *
      * @param sets the node sets of the lock's namespace
-     * @param notes returns what the other clusters of a set report about this lock
+     * @param otherClusterReports returns what the other clusters of a set report about this lock
      */
-    public static Optional<Waiting> checkSharedSetIsNamed(
-            DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
+    public static Optional<Waiting> checkLockNamesSharedSet(
+            DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> otherClusterReports) {
         List<RedisNodeSet> shared = sets.stream()
                 .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty())
                 .toList();
@@ -70,7 +70,7 @@ public final class SharingRules {
         return shared.stream()
                 .filter(_ -> !isSettled)
                 .filter(set -> hasNoExplicitNodeSet(lock)
-                        || notes.apply(set)
+                        || otherClusterReports.apply(set)
                                 .map(ClusterLockReport::parse)
                                 .anyMatch(ClusterLockReport.OnSharedSet.class::isInstance))
                 .map(set -> set.getMetadata().getName())
@@ -120,7 +120,7 @@ public final class SharingRules {
      * given result is returned unchanged if the lock already has a configuration, or is waiting for a node set
      * migration.
      */
-    public static NodeSetResolution blockIfSharedSetNotNamed(
+    public static NodeSetResolution blockUnlessLockNamesSharedSet(
             NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
@@ -203,14 +203,14 @@ public final class SharingRules {
             if (note != null && ClusterLockReport.parse(note) instanceof ClusterLockReport.OnOtherNodes) {
                 return Optional.of(new Waiting(
                         "OtherNodesElsewhere",
-                        otherNodesMessage(cluster, ready.nodes().name())));
+                        lockOnOtherRedisNodesMessage(cluster, ready.nodes().name())));
             }
         }
         return Optional.empty();
     }
 
     /** The message for a cluster that reports {@link ClusterLockReport.OnOtherNodes}, with advice on what to do. */
-    static String otherNodesMessage(String cluster, String set) {
+    static String lockOnOtherRedisNodesMessage(String cluster, String set) {
         return "cluster " + cluster
                 + " has a lock of this name on other Redis nodes; there, scale its pods to zero, delete it,"
                 + " and apply it with nodeSet: " + set;

@@ -67,7 +67,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         }
         return !sharedLock.unresponsiveClusters().contains(cluster)
                         && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
-                ? onSharedSet.candidates()
+                ? onSharedSet.candidateCount()
                 : 0;
     }
 
@@ -85,7 +85,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         }
         return switch (reportOf(sharedLock, cluster)) {
             case ClusterLockReport.OnSharedSet _ -> none;
-            case ClusterLockReport.OnOtherNodes _ -> SharingRules.otherNodesMessage(cluster, set);
+            case ClusterLockReport.OnOtherNodes _ -> SharingRules.lockOnOtherRedisNodesMessage(cluster, set);
             case ClusterLockReport.NoLock _ ->
                 none + ", and no lock of this name on the set; a lock of another name there would have its own holder";
         };

@@ -21,8 +21,8 @@ class ClusterLockReportTest {
 
         Stream.concat(inside, Stream.of(new ClusterLockReport.NoLock(), new ClusterLockReport.OnOtherNodes()))
                 .forEach(note -> {
-                    assertThat(note.text()).doesNotContain(" ", "=");
-                    assertThat(ClusterLockReport.parse(note.text())).isEqualTo(note);
+                    assertThat(note.serialize()).doesNotContain(" ", "=");
+                    assertThat(ClusterLockReport.parse(note.serialize())).isEqualTo(note);
                 });
     }
 
