@@ -8,12 +8,12 @@ import java.util.stream.Stream;
 final class CordonPolicy implements HandoverPolicy {
 
     @Override
-    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+    public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return holder.isCordoned() && !pod.isCordoned();
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return cordonSettleTimes(succession);
     }
 
@@ -26,7 +26,7 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     @Override
-    public boolean needsRevisions(Succession succession, RankedPod holder) {
+    public boolean needsWorkloadRevisions(Succession succession, RankedPod holder) {
         return holder.isCordoned();
     }
 

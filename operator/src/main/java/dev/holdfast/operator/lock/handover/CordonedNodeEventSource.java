@@ -54,7 +54,7 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
      * The cordon state by Kubernetes node name. An uncordoned node's entry is needed only for {@link
      * CordonState#SETTLE_DELAY}, and is then discarded.
      */
-    private final Map<String, CordonState> cordons = new ConcurrentHashMap<>();
+    private final Map<String, CordonState> cordonStateByNodeName = new ConcurrentHashMap<>();
 
     /**
      * The informer whose watch is established, or null. An informer that could only list is not used, because its
@@ -105,7 +105,7 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
      * call this too, because the informer updates its store before it calls the event handlers.
      */
     private CordonState refreshCordonState(String kubernetesNode) {
-        CordonState cordonState = cordons.compute(kubernetesNode, (_, last) -> {
+        CordonState cordonState = cordonStateByNodeName.compute(kubernetesNode, (_, last) -> {
             SharedIndexInformer<Node> informer = activeInformer;
             boolean isSet = informer != null && informer.getStore().getByKey(kubernetesNode) != null;
             return isSet == (last != null && last.isCordoned()) ? last : new CordonState(isSet, wallClock.instant());
@@ -164,7 +164,7 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     }
 
     private void onCordonChanged(String kubernetesNode) {
-        cordons.values()
+        cordonStateByNodeName.values()
                 .removeIf(cordonState ->
                         !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
         refreshCordonState(kubernetesNode);

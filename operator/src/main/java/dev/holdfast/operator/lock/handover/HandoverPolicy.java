@@ -20,20 +20,20 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     }
 
     /** Whether this cause favors the pod over the holder. The caller checks that the pod can work. */
-    boolean isBetter(Succession succession, RankedPod pod, RankedPod holder);
+    boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder);
 
     /** The end times of this cause's delays. The pod may be named as successor once all of them have passed. */
-    Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod);
+    Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod);
 
     /**
      * Whether the pods' revisions must be read from the API server, because this cause may move the lock from the holder.
      *
      * @param succession a preliminary plan, made without revisions
      */
-    boolean needsRevisions(Succession succession, RankedPod holder);
+    boolean needsWorkloadRevisions(Succession succession, RankedPod holder);
 
     /** Whether a better pod must not be named as successor, even after all delays have passed. */
-    default boolean isExcluded(Succession succession, HeldLease heldLease, RankedPod pod) {
+    default boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
         return false;
     }
 
@@ -50,7 +50,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
      * Whether a pod gets a backoff if it is named as successor for this cause but does not take and keep the lock. Each
      * attempt is then recorded on that pod as a {@link Nomination}.
      */
-    default boolean tracksNominations() {
+    default boolean backsOffFailedSuccessors() {
         return true;
     }
 

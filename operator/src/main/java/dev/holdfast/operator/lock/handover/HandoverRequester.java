@@ -30,7 +30,7 @@ import java.util.stream.Stream;
 public final class HandoverRequester {
 
     private final KubernetesClient client;
-    private final LiveReads reads;
+    private final LiveReads liveReads;
     private final PodPatches patches;
     private final EventRecorder events;
     private final Function<Pod, CordonState> cordonLookup;
@@ -39,13 +39,13 @@ public final class HandoverRequester {
 
     public HandoverRequester(
             KubernetesClient client,
-            LiveReads reads,
+            LiveReads liveReads,
             PodPatches patches,
             EventRecorder events,
             Function<Pod, CordonState> cordons,
             Clock wallClock) {
         this.client = client;
-        this.reads = reads;
+        this.liveReads = liveReads;
         this.patches = patches;
         this.events = events;
         this.cordonLookup = cordons;
@@ -95,20 +95,20 @@ public final class HandoverRequester {
      */
     Optional<Succession> replanWithLiveReads(DistributedLock lock, Succession cached) {
         if (cached.dueHandovers().stream()
-                .allMatch(it -> isRequested(cached, it) && !RolloutHolderEvictor.mayNeedEviction(cached, it))) {
+                .allMatch(it -> isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedEviction(cached, it))) {
             return Optional.empty();
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
                 .filter(cordonState -> !cordonState.isCordoned()
-                        || reads.readKubernetesNode(pod.getSpec().getNodeName())
+                        || liveReads.readKubernetesNode(pod.getSpec().getNodeName())
                                 .filter(node ->
                                         Boolean.TRUE.equals(node.getSpec().getUnschedulable()))
                                 .isPresent())
                 .orElse(CordonState.NONE);
-        return reads.readLock(lock)
+        return liveReads.readLock(lock)
                 .map(current -> plan(
                         current,
-                        withoutLostStandbys(reads.readPods(cached.pods())),
+                        withoutLostStandbys(liveReads.readPods(cached.pods())),
                         confirmedCordons,
                         new ApplyErrors()));
     }
@@ -122,7 +122,7 @@ public final class HandoverRequester {
                 .filter(pod -> LockHolders.hasReadinessGate(pods.lock(), pod)
                         && !pods.holderPods().contains(pod))
                 .toList();
-        Set<String> lost = reads.findLostKubernetesNodes(gated);
+        Set<String> lost = liveReads.findLostKubernetesNodes(gated);
         List<Pod> rest = pods.livePods().stream()
                 .filter(pod ->
                         !gated.contains(pod) || !lost.contains(pod.getSpec().getNodeName()))
@@ -138,14 +138,14 @@ public final class HandoverRequester {
                 pods.renewingUnreportedHolders());
     }
 
-    private static boolean isRequested(Succession succession, PlannedHandover plannedHandover) {
-        return succession.pendingRequest(plannedHandover.hold()).equals(Optional.of(plannedHandover.resignRequest()));
+    private static boolean isAlreadyRequested(Succession succession, PlannedHandover plannedHandover) {
+        return succession.pendingRequest(plannedHandover.heldLease()).equals(Optional.of(plannedHandover.resignRequest()));
     }
 
     /** The delay after which the plan must be recomputed even if no pod changes. */
     public Optional<Duration> requeueDelay(Succession succession) {
         Stream<Instant> proven = succession.pods().leases().stream()
-                .filter(heldLease -> isOnProbation(succession, heldLease))
+                .filter(heldLease -> holderStillHasNomination(succession, heldLease))
                 .map(heldLease -> succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
         Optional<Instant> eviction = succession.dueHandovers().stream()
@@ -154,7 +154,7 @@ public final class HandoverRequester {
                 .map(_ -> succession.now().plus(RolloutHolderEvictor.POLL_INTERVAL));
         return Stream.concat(
                         proven,
-                        Stream.of(succession.nextDueTime(), message, eviction).flatMap(Optional::stream))
+                        Stream.of(succession.nextHandoverDueTime(), message, eviction).flatMap(Optional::stream))
                 .filter(succession.now()::isBefore)
                 .min(Comparator.naturalOrder())
                 .map(time -> Duration.between(succession.now(), time));
@@ -162,9 +162,9 @@ public final class HandoverRequester {
 
     private void request(DistributedLock lock, Succession succession, PlannedHandover plannedHandover) {
         String name = succession.pods().lock();
-        HeldLease heldLease = plannedHandover.hold();
+        HeldLease heldLease = plannedHandover.heldLease();
         ResignRequest request = plannedHandover.resignRequest();
-        if (isRequested(succession, plannedHandover)) {
+        if (isAlreadyRequested(succession, plannedHandover)) {
             if (RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover)) {
                 evictor.evictIfOverdue(lock, heldLease);
             }
@@ -201,7 +201,7 @@ public final class HandoverRequester {
                 .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lock())));
         String annotation = Nomination.annotationName(pods.lock());
         for (HeldLease heldLease : pods.leases()) {
-            if (isOnProbation(succession, heldLease)
+            if (holderStillHasNomination(succession, heldLease)
                     && !succession
                             .heldSince(heldLease)
                             .plus(Succession.STABILIZATION_PERIOD)
@@ -214,17 +214,17 @@ public final class HandoverRequester {
         }
         for (RankedPod pod : succession.rankedPods()) {
             Nomination.of(pods.lock(), pod.pod())
-                    .filter(named -> !named.isFailureReported() && hasNominationFailed(pod.pod(), named, pods))
-                    .ifPresent(named -> {
+                    .filter(nomination -> !nomination.isFailureReported() && hasNominationFailed(pod.pod(), nomination, pods))
+                    .ifPresent(nomination -> {
                         events.warning(
                                 lock,
                                 PreferredCondition.REASON_BETTER_POD_DID_NOT_ACQUIRE,
-                                Long.toString(named.token()),
-                                named.failureMessage(pod.name()));
+                                Long.toString(nomination.token()),
+                                nomination.failureMessage(pod.name()));
                         patches.annotate(
                                 pod.pod(),
                                 annotation,
-                                named.withFailureReported().annotationValue());
+                                nomination.withFailureReported().annotationValue());
                     });
         }
     }
@@ -233,14 +233,14 @@ public final class HandoverRequester {
      * Whether the holder still has the annotation from when the operator named it as successor. The annotation is
      * removed once the holder has kept the lock for {@link Succession#STABILIZATION_PERIOD}.
      */
-    private static boolean isOnProbation(Succession succession, HeldLease heldLease) {
+    private static boolean holderStillHasNomination(Succession succession, HeldLease heldLease) {
         return Nomination.of(succession.pods().lock(), heldLease.pod()).isPresent();
     }
 
-    private static boolean hasNominationFailed(Pod pod, Nomination named, LockHolders pods) {
+    private static boolean hasNominationFailed(Pod pod, Nomination nomination, LockHolders pods) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && pods.leases().stream()
-                        .noneMatch(heldLease -> heldLease.token() == named.token()
+                        .noneMatch(heldLease -> heldLease.token() == nomination.token()
                                 || heldLease.pod().equals(pod));
     }
 }

@@ -15,7 +15,7 @@ import java.util.Optional;
  *
  * @param failedPod the pod on which to record a {@link PodFailure}: the holder, or the successor of an earlier request
  */
-record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failedPod) {
+record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause cause, Optional<RankedPod> failedPod) {
 
     record AnnotationPatch(Pod pod, Map<String, String> annotations) {}
 
@@ -32,12 +32,12 @@ record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause,
     }
 
     ResignRequest resignRequest() {
-        return new ResignRequest(hold.token(), successor.name());
+        return new ResignRequest(heldLease.token(), successor.name());
     }
 
     /** The failed successor of an earlier request, if this hand-over replaces one. */
     Optional<RankedPod> replacedSuccessor() {
-        return failedPod.filter(pod -> !pod.isHolderOf(hold));
+        return failedPod.filter(pod -> !pod.isHolderOf(heldLease));
     }
 
     /**
@@ -47,20 +47,20 @@ record PlannedHandover(HeldLease hold, RankedPod successor, HandoverCause cause,
     List<AnnotationPatch> patches(String lock, Instant now) {
         List<AnnotationPatch> patches = new ArrayList<>();
         failedPod.map(RankedPod::pod).ifPresent(pod -> {
-            PodFailure failure = PodFailure.next(PodFailure.of(lock, pod), hold.token(), now, successor.isCordoned());
+            PodFailure failure = PodFailure.next(PodFailure.of(lock, pod), heldLease.token(), now, successor.isCordoned());
             patches.add(new AnnotationPatch(pod, Map.of(PodFailure.annotationName(lock), failure.annotationValue())));
         });
-        if (HandoverPolicy.of(cause).tracksNominations() && !successor.isHolderOf(hold)) {
-            Nomination named = Nomination.next(Nomination.of(lock, successor.pod()), hold.token(), now);
+        if (HandoverPolicy.of(cause).backsOffFailedSuccessors() && !successor.isHolderOf(heldLease)) {
+            Nomination named = Nomination.next(Nomination.of(lock, successor.pod()), heldLease.token(), now);
             patches.add(new AnnotationPatch(
                     successor.pod(), Map.of(Nomination.annotationName(lock), named.annotationValue())));
         }
         patches.add(new AnnotationPatch(
-                hold.pod(),
+                heldLease.pod(),
                 Map.of(
                         PodContract.resignAnnotation(lock), resignRequest().text(),
                         requestCopyAnnotation(lock), resignRequest().text(),
-                        PodContract.rolloutAnnotation(lock), cause.annotationValue(hold.token()))));
+                        PodContract.rolloutAnnotation(lock), cause.annotationValue(heldLease.token()))));
         return patches;
     }
 }

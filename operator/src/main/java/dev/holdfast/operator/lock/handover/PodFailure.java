@@ -14,10 +14,10 @@ import java.util.regex.Pattern;
  * {@link Nomination} cannot serve this purpose, because it is discarded once the pod has held the lock.
  *
  * @param token the fencing token of the lease that was to be handed over
- * @param count the number of failures, starting at 1
+ * @param failureCount the number of failures, starting at 1
  * @param wasReplacedByCordonedPod whether the pod that was named instead was on a cordoned Kubernetes node
  */
-record PodFailure(long token, int count, Instant failedAt, boolean wasReplacedByCordonedPod) {
+record PodFailure(long token, int failureCount, Instant failedAt, boolean wasReplacedByCordonedPod) {
 
     private static final Pattern ANNOTATION_FORMAT =
             Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( cordon)?");
@@ -42,18 +42,18 @@ record PodFailure(long token, int count, Instant failedAt, boolean wasReplacedBy
      * its request.
      */
     static PodFailure next(Optional<PodFailure> last, long token, Instant now, boolean wasReplacedByCordonedPod) {
-        int count = last.map(it -> it.token == token ? it.count : Math.min(it.count + 1, Nomination.MAX_ATTEMPT_COUNT))
+        int failureCount = last.map(it -> it.token == token ? it.failureCount : Math.min(it.failureCount + 1, Nomination.MAX_ATTEMPT_COUNT))
                 .orElse(1);
-        return new PodFailure(token, count, now, wasReplacedByCordonedPod);
+        return new PodFailure(token, failureCount, now, wasReplacedByCordonedPod);
     }
 
     /** When the backoff ends, so that the pod may be named as successor again. */
     Instant backoffEnd() {
-        return failedAt.plus(Nomination.backoff(count));
+        return failedAt.plus(Nomination.backoff(failureCount));
     }
 
     /** Serializes this failure as the value of the pod's annotation. */
     String annotationValue() {
-        return token + " " + count + ' ' + failedAt.getEpochSecond() + (wasReplacedByCordonedPod ? " cordon" : "");
+        return token + " " + failureCount + ' ' + failedAt.getEpochSecond() + (wasReplacedByCordonedPod ? " cordon" : "");
     }
 }

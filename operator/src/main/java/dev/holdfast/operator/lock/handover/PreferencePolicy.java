@@ -14,8 +14,8 @@ final class PreferencePolicy implements HandoverPolicy {
 
     /** An outdated or cordoned pod is never better, because a rollout or a drain would move the lock away from it again. */
     @Override
-    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
-        return pod.preferenceRank() < holder.preferenceRank() && !pod.isOutdated() && !pod.isCordoned();
+    public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
+        return pod.preferenceRank() < holder.preferenceRank() && !pod.hasOutdatedRevision() && !pod.isCordoned();
     }
 
     /**
@@ -24,7 +24,7 @@ final class PreferencePolicy implements HandoverPolicy {
      * uncordoned.
      */
     @Override
-    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.concat(
                 CordonPolicy.cordonSettleTimes(succession),
                 Stream.of(
@@ -33,7 +33,7 @@ final class PreferencePolicy implements HandoverPolicy {
     }
 
     @Override
-    public boolean needsRevisions(Succession succession, RankedPod holder) {
+    public boolean needsWorkloadRevisions(Succession succession, RankedPod holder) {
         return succession.rankedPods().stream().anyMatch(pod -> pod.preferenceRank() < holder.preferenceRank());
     }
 }

@@ -101,11 +101,11 @@ public record PreferredCondition(String reason, String message, Optional<Instant
     private static PreferredCondition explainDelayedHandover(
             Succession succession, HeldLease heldLease, RankedPod pod) {
         RankedPod holder = succession.holder(heldLease);
-        Optional<String> bond = holder.whyHandoverIsHarmful();
-        if (bond.isPresent()) {
+        Optional<String> whyHarmful = holder.whyHandoverIsHarmful();
+        if (whyHarmful.isPresent()) {
             return new PreferredCondition(
                     "HolderCannotMove",
-                    pod.name() + " is better, but " + holder.name() + " keeps the lock: " + bond.get());
+                    pod.name() + " is better, but " + holder.name() + " keeps the lock: " + whyHarmful.get());
         }
         Optional<Instant> again = succession.backoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
         if (again.isPresent()) {

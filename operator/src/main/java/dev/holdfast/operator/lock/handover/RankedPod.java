@@ -18,10 +18,10 @@ import java.util.stream.Stream;
  *
  * @param workloadUid see {@link Revisions#workloadUid}
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
- * @param wouldYield whether its sidecar would pass the lock on, because only the applications of other pods request it
+ * @param wouldYieldLock whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
 record RankedPod(
-        Pod pod, CordonState cordon, boolean isOutdated, String workloadUid, int preferenceRank, boolean wouldYield) {
+        Pod pod, CordonState cordon, boolean hasOutdatedRevision, String workloadUid, int preferenceRank, boolean wouldYieldLock) {
 
     /**
      * Orders pods as successors, the best first: uncordoned, then of the newest revision, then by their rank in {@code
@@ -29,7 +29,7 @@ record RankedPod(
      * hand-overs cannot form a cycle.
      */
     static final Comparator<RankedPod> BEST_FIRST = Comparator.comparing(RankedPod::isCordoned)
-            .thenComparing(RankedPod::isOutdated)
+            .thenComparing(RankedPod::hasOutdatedRevision)
             .thenComparingInt(RankedPod::preferenceRank)
             .thenComparing(RankedPod::name);
 
@@ -62,7 +62,7 @@ record RankedPod(
      * work. These reasons are a subset of those of {@link #whyCannotTakeOver}.
      */
     Optional<String> whyCannotWork(String lock) {
-        if (!startsWhenHeld() && containersReady().isEmpty()) {
+        if (!startsWhenHeld() && containersReadyConditionIfTrue().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
         if (LockHolders.isOnLostKubernetesNode(pod)) {
@@ -75,7 +75,7 @@ record RankedPod(
         if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
-        return wouldYield ? Optional.of("its application has never asked for the lock") : Optional.empty();
+        return wouldYieldLock ? Optional.of("its application has never asked for the lock") : Optional.empty();
     }
 
     /**
@@ -110,7 +110,7 @@ record RankedPod(
     Instant readySince() {
         Optional<String> time = startsWhenHeld()
                 ? LockHolders.sidecarStartTime(pod).map(Instant::toString)
-                : containersReady().map(PodCondition::getLastTransitionTime);
+                : containersReadyConditionIfTrue().map(PodCondition::getLastTransitionTime);
         return parseTimeOrCreationTime(time);
     }
 
@@ -146,7 +146,7 @@ record RankedPod(
         return Start.WhenHeld.name().equals(annotation(PodContract.START_ANNOTATION));
     }
 
-    private Optional<PodCondition> containersReady() {
+    private Optional<PodCondition> containersReadyConditionIfTrue() {
         return condition("ContainersReady", "True");
     }
 

@@ -43,7 +43,7 @@ record RecentTerms(List<Turn> history, Instant now) {
      * When a ready standby's last term ended, if the pod turned ready while it held the lock. Its readiness probe may
      * then pass only with the lock, so its readiness may be stale. Empty if it turned ready without the lock.
      */
-    Optional<Instant> lastTermEndIfReadyAsHolder(RankedPod pod) {
+    Optional<Instant> lastTermEndIfTurnedReadyAsHolder(RankedPod pod) {
         Instant ready = pod.readySince();
         boolean turnedReadyAsHolder = termsOf(pod.name())
                 .anyMatch(term -> !ready.isBefore(parseTimeOrNow(term.since()))

@@ -15,10 +15,10 @@ import java.util.Optional;
  * The workload revisions of a lock's pods, which show the pods that a rollout is about to replace. Only pods of
  * Deployments and StatefulSets have revisions.
  *
- * @param byPod the revisions by pod name
- * @param areKnown false if the pods' owners could not be read from the API server
+ * @param revisionsByPodName the revisions by pod name
+ * @param wereOwnersReadable false if the pods' owners could not be read from the API server
  */
-record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
+record Revisions(Map<String, PodRevision> revisionsByPodName, boolean wereOwnersReadable) {
 
     /** The result in which no pod counts as outdated. */
     static final Revisions NONE = new Revisions(Map.of(), true);
@@ -49,30 +49,30 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
             return NONE;
         }
         Map<OwnerReference, Optional<HasMetadata>> owners = new HashMap<>();
-        Map<String, PodRevision> byPod = new HashMap<>();
+        Map<String, PodRevision> revisionsByPodName = new HashMap<>();
         for (Pod pod : pods) {
             controllerReference(pod)
                     .flatMap(reference -> owners.computeIfAbsent(reference, _ -> readOwner(client, reference, pod)))
                     .flatMap(owner -> revision(pod, owner))
-                    .ifPresent(revision -> byPod.put(pod.getMetadata().getName(), revision));
+                    .ifPresent(revision -> revisionsByPodName.put(pod.getMetadata().getName(), revision));
         }
-        return new Revisions(byPod, true);
+        return new Revisions(revisionsByPodName, true);
     }
 
     /** Whether another pod of the same workload has a newer revision than this pod. */
     boolean isOutdated(String pod) {
-        PodRevision own = byPod.get(pod);
+        PodRevision own = revisionsByPodName.get(pod);
         if (own == null) {
-            return !areKnown;
+            return !wereOwnersReadable;
         }
-        return byPod.values().stream()
+        return revisionsByPodName.values().stream()
                 .anyMatch(other ->
                         other.workloadUid.equals(own.workloadUid) && other.revisionNumber > own.revisionNumber);
     }
 
     /** The uid of the pod's Deployment or StatefulSet, or an empty string if the pod has no known revision. */
     String workloadUid(String pod) {
-        PodRevision own = byPod.get(pod);
+        PodRevision own = revisionsByPodName.get(pod);
         return own == null ? "" : own.workloadUid;
     }
 

@@ -23,7 +23,7 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
      * The minimum wait before an eviction. It leaves time for the request to arrive, for the application's next poll,
      * and for the last granted validity to expire.
      */
-    private static final Duration MIN_EVICTION_DELAY = Duration.ofSeconds(30);
+    private static final Duration MIN_WAIT_BEFORE_EVICTION = Duration.ofSeconds(30);
 
     /**
      * Whether the holder should be evicted if it ignores this hand-over. This applies only to a holder with {@code
@@ -33,7 +33,7 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
      */
     static boolean mayNeedEviction(Succession succession, PlannedHandover plannedHandover) {
         return plannedHandover.cause() == HandoverCause.ROLLOUT
-                && succession.holder(plannedHandover.hold()).startsWhenHeld()
+                && succession.holder(plannedHandover.heldLease()).startsWhenHeld()
                 && !LockHolders.hasRestartedSidecar(plannedHandover.successor().pod());
     }
 
@@ -45,8 +45,8 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
         if (!evictionTimers.contains(key)) {
             evictionTimers.remove(key); // Called for its side effect: it discards the idle timers of old terms.
         }
-        Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), MIN_EVICTION_DELAY);
-        if (!evictionTimers.hasElapsed(key, ofLock.compareTo(MIN_EVICTION_DELAY) > 0 ? ofLock : MIN_EVICTION_DELAY)) {
+        Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), MIN_WAIT_BEFORE_EVICTION);
+        if (!evictionTimers.hasElapsed(key, ofLock.compareTo(MIN_WAIT_BEFORE_EVICTION) > 0 ? ofLock : MIN_WAIT_BEFORE_EVICTION)) {
             return;
         }
         String why = pod

@@ -20,11 +20,11 @@ import java.util.stream.Stream;
 final class RolloutPolicy implements HandoverPolicy {
 
     @Override
-    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
-        return needsEarlyHandover(succession, pod)
+    public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
+        return needsHandoverBeforeOldPodStops(succession, pod)
                 && !shouldWaitForWorker(succession, pod, holder)
-                && holder.isOutdated()
-                && !pod.isOutdated()
+                && holder.hasOutdatedRevision()
+                && !pod.hasOutdatedRevision()
                 && pod.workloadUid().equals(holder.workloadUid())
                 && (holder.isCordoned() || !pod.isCordoned());
     }
@@ -35,7 +35,7 @@ final class RolloutPolicy implements HandoverPolicy {
      * traffic only once, while both pods still run. Under holdfast-run, the new program starts only with the lock, so
      * only then does a broken revision show.
      */
-    private static boolean needsEarlyHandover(Succession succession, RankedPod pod) {
+    private static boolean needsHandoverBeforeOldPodStops(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
         return LockHolders.runsUnderHoldfastRun(succession.pods().lock(), pod.pod())
                 || exposure.readinessGate() != ReadinessGate.Off
@@ -54,13 +54,13 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.empty();
     }
 
     @Override
-    public boolean needsRevisions(Succession succession, RankedPod holder) {
-        return succession.rankedPods().stream().anyMatch(pod -> needsEarlyHandover(succession, pod));
+    public boolean needsWorkloadRevisions(Succession succession, RankedPod holder) {
+        return succession.rankedPods().stream().anyMatch(pod -> needsHandoverBeforeOldPodStops(succession, pod));
     }
 
     /**
@@ -73,7 +73,7 @@ final class RolloutPolicy implements HandoverPolicy {
      * can finish.
      */
     @Override
-    public boolean isExcluded(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
         String lock = succession.pods().lock();
         long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
@@ -98,11 +98,11 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * A rollout gives a failed successor no backoff, because {@link #isExcluded} already keeps it from being named
+     * A rollout gives a failed successor no backoff, because {@link #isExcludedAsSuccessor} already keeps it from being named
      * again.
      */
     @Override
-    public boolean tracksNominations() {
+    public boolean backsOffFailedSuccessors() {
         return false;
     }
 }

@@ -74,12 +74,12 @@ public record Succession(
         RecentTerms terms = new RecentTerms(history, now);
         Succession withoutRevisions =
                 new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
-        boolean mayMove = withoutRevisions.managedLeases().stream()
+        boolean mayMove = withoutRevisions.leasesEligibleForHandover().stream()
                 .filter(heldLease -> !isHolderTerminating(heldLease)
-                        || withoutRevisions.pendingCause(heldLease).isPresent())
+                        || withoutRevisions.pendingHandoverCause(heldLease).isPresent())
                 .map(withoutRevisions::holder)
                 .anyMatch(holder -> Stream.of(HandoverCause.values())
-                        .anyMatch(cause -> HandoverPolicy.of(cause).needsRevisions(withoutRevisions, holder)));
+                        .anyMatch(cause -> HandoverPolicy.of(cause).needsWorkloadRevisions(withoutRevisions, holder)));
         return mayMove
                 ? new Succession(spec, pods, terms, rankPods(spec, pods, cordons, revisions.get()), now)
                 : withoutRevisions;
@@ -87,7 +87,7 @@ public record Succession(
 
     private static List<RankedPod> rankPods(
             DistributedLockSpec spec, LockHolders pods, Function<Pod, CordonState> cordons, Revisions revisions) {
-        Predicate<Pod> wouldYield = wouldYield(spec, pods);
+        Predicate<Pod> wouldYieldLock = wouldYieldLock(spec, pods);
         return pods.livePods().stream()
                 .map(pod -> new RankedPod(
                         pod,
@@ -95,7 +95,7 @@ public record Succession(
                         revisions.isOutdated(pod.getMetadata().getName()),
                         revisions.workloadUid(pod.getMetadata().getName()),
                         Preference.rank(spec.preferred(), pod.getMetadata().getLabels()),
-                        wouldYield.test(pod)))
+                        wouldYieldLock.test(pod)))
                 .sorted(RankedPod.BEST_FIRST)
                 .toList();
     }
@@ -104,7 +104,7 @@ public record Succession(
      * Returns a test for whether a pod's sidecar would yield the lock by itself, because its application has never
      * requested the lock while the application of another pod is requesting it.
      */
-    public static Predicate<Pod> wouldYield(DistributedLockSpec spec, LockHolders pods) {
+    public static Predicate<Pod> wouldYieldLock(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
                         .anyMatch(pod ->
@@ -114,35 +114,35 @@ public record Succession(
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
     List<PlannedHandover> dueHandovers() {
-        List<PlannedHandover> transfers = new ArrayList<>();
+        List<PlannedHandover> handovers = new ArrayList<>();
         Map<Integer, String> successorBySlot = new HashMap<>();
         pods.leases()
                 .forEach(heldLease -> pendingRequest(heldLease)
                         .ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
-        for (HeldLease heldLease : managedLeases()) {
-            Predicate<RankedPod> isFree = pod -> pod.name().equals(successorBySlot.get(heldLease.slot()))
+        for (HeldLease heldLease : leasesEligibleForHandover()) {
+            Predicate<RankedPod> isAvailableAsSuccessor = pod -> pod.name().equals(successorBySlot.get(heldLease.slot()))
                     || !successorBySlot.containsValue(pod.name());
-            replaceFailedSuccessor(heldLease, isFree)
-                    .or(() -> findDueHandover(heldLease, isFree))
+            replaceFailedSuccessor(heldLease, isAvailableAsSuccessor)
+                    .or(() -> findDueHandover(heldLease, isAvailableAsSuccessor))
                     .ifPresent(plannedHandover -> {
                         successorBySlot.put(
                                 heldLease.slot(), plannedHandover.successor().name());
-                        transfers.add(plannedHandover);
+                        handovers.add(plannedHandover);
                     });
         }
-        return transfers;
+        return handovers;
     }
 
-    private Optional<PlannedHandover> findDueHandover(HeldLease heldLease, Predicate<RankedPod> isFree) {
+    private Optional<PlannedHandover> findDueHandover(HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         return applicableCauses(heldLease)
                 .flatMap(cause -> successorCandidates(heldLease, cause)
-                        .filter(pod -> isFree.test(pod) && isDue(heldLease, pod, cause))
-                        .map(pod -> new PlannedHandover(heldLease, pod, cause, failedHolder(heldLease, cause))))
+                        .filter(pod -> isAvailableAsSuccessor.test(pod) && isDue(heldLease, pod, cause))
+                        .map(pod -> new PlannedHandover(heldLease, pod, cause, holderIfCountedAsFailed(heldLease, cause))))
                 .findFirst();
     }
 
     /** Returns the holder if a hand-over for this cause records a {@link PodFailure} on it, and otherwise empty. */
-    private Optional<RankedPod> failedHolder(HeldLease heldLease, HandoverCause cause) {
+    private Optional<RankedPod> holderIfCountedAsFailed(HeldLease heldLease, HandoverCause cause) {
         return HandoverPolicy.of(cause).countsAsHolderFailure(this, heldLease)
                 ? Optional.of(holder(heldLease))
                 : Optional.empty();
@@ -154,7 +154,7 @@ public record Succession(
      * request names the holder itself. The released lock is then not kept for any pod, and goes to the standby with the
      * highest priority.
      */
-    private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isFree) {
+    private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         Optional<RankedPod> failed = pendingRequest(heldLease)
                 .filter(request -> PlannedHandover.isFromOperator(pods.lock(), heldLease.pod(), request))
                 .flatMap(request -> rankedPods.stream()
@@ -162,10 +162,10 @@ public record Succession(
                         .findAny())
                 .filter(pod -> !pod.isHolderOf(heldLease)
                         && pod.whyCannotWork(pods.lock()).isPresent());
-        return pendingCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
+        return pendingHandoverCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
                     .filter(pod ->
-                            isFree.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
+                            isAvailableAsSuccessor.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
                     .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(heldLease));
@@ -194,8 +194,8 @@ public record Succession(
     }
 
     /** The next time at which a hand-over becomes due even if no pod changes. */
-    Optional<Instant> nextDueTime() {
-        return movableLeases().stream()
+    Optional<Instant> nextHandoverDueTime() {
+        return eligibleLeasesOfNonTerminatingHolders().stream()
                 .flatMap(heldLease -> applicableCauses(heldLease)
                         .flatMap(cause -> successorCandidates(heldLease, cause)
                                 .map(pod -> earliestHandoverTime(heldLease, pod, cause))))
@@ -206,12 +206,12 @@ public record Succession(
     /**
      * The leases that the operator may hand over. There are none unless the lock has mode Leader and is not suspended.
      */
-    private List<HeldLease> managedLeases() {
+    private List<HeldLease> leasesEligibleForHandover() {
         return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.leases();
     }
 
-    List<HeldLease> movableLeases() {
-        return managedLeases().stream()
+    List<HeldLease> eligibleLeasesOfNonTerminatingHolders() {
+        return leasesEligibleForHandover().stream()
                 .filter(heldLease -> !isHolderTerminating(heldLease))
                 .toList();
     }
@@ -227,7 +227,7 @@ public record Succession(
     private Stream<HandoverCause> applicableCauses(HeldLease heldLease) {
         Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).isMandatory();
         if (isHolderTerminating(heldLease)
-                || pendingCause(heldLease).filter(isMandatory.negate()).isPresent()) {
+                || pendingHandoverCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
@@ -242,13 +242,13 @@ public record Succession(
         RankedPod holder = holder(heldLease);
         HandoverPolicy policy = HandoverPolicy.of(cause);
         return rankedPods.stream()
-                .filter(pod -> policy.isBetter(this, pod, holder)
+                .filter(pod -> policy.isBetterThanHolder(this, pod, holder)
                         && pod.whyCannotTakeOver(pods).isEmpty());
     }
 
     private boolean isDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
         return !earliestHandoverTime(heldLease, pod, cause).isAfter(now)
-                && !HandoverPolicy.of(cause).isExcluded(this, heldLease, pod);
+                && !HandoverPolicy.of(cause).isExcludedAsSuccessor(this, heldLease, pod);
     }
 
     /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */
@@ -256,10 +256,10 @@ public record Succession(
         HandoverPolicy policy = HandoverPolicy.of(cause);
         List<Instant> waits = new ArrayList<>(List.of(Instant.EPOCH));
         backoffEnd(pod, cause).ifPresent(waits::add);
-        if (policy.tracksNominations()) {
+        if (policy.backsOffFailedSuccessors()) {
             failedNomination(heldLease, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
         }
-        policy.delayEnds(this, heldLease, pod).forEach(waits::add);
+        policy.delayEndTimes(this, heldLease, pod).forEach(waits::add);
         return Collections.max(waits);
     }
 
@@ -285,7 +285,7 @@ public record Succession(
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
-    private Optional<HandoverCause> pendingCause(HeldLease heldLease) {
+    private Optional<HandoverCause> pendingHandoverCause(HeldLease heldLease) {
         return pendingRequest(heldLease)
                 .flatMap(_ -> HandoverCause.recordedCause(pods.lock(), heldLease.pod(), heldLease.token()));
     }

@@ -27,13 +27,13 @@ final class UnreadyPolicy implements HandoverPolicy {
     private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
     /** A holder that turns unready within this time of the start of its term may be warming up, unless it is crash-looping. */
-    private static final Duration WARM_UP_START_WINDOW = Duration.ofMinutes(1);
+    private static final Duration WARM_UP_DETECTION_WINDOW = Duration.ofMinutes(1);
 
     /** How long a holder that may be warming up keeps the lock after it has turned unready. */
     private static final Duration WARM_UP_TIMEOUT = Duration.ofMinutes(10);
 
     @Override
-    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+    public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return holder.unreadySince().isPresent()
                 && whyReadinessIsIgnored(succession, holder).isEmpty()
                 && !pod.runsOnlyAsHolder(succession.pods().lock());
@@ -54,12 +54,12 @@ final class UnreadyPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEnds(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         // Delay a hand-over to a recent former holder. If its readiness probe passes only while it holds the lock, it
         // still looks ready for a while after its term.
         Optional<Instant> staleReadinessEnd = succession
                 .recentTerms()
-                .lastTermEndIfReadyAsHolder(pod)
+                .lastTermEndIfTurnedReadyAsHolder(pod)
                 .map(end -> end.plus(Succession.STABILIZATION_PERIOD));
         return Stream.of(
                         Optional.of(gracePeriodEnd(succession, heldLease, pod)),
@@ -88,7 +88,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** Until when an unready holder may be warming up. Empty if it did not turn unready early in its term, or is crash-looping. */
     private static Optional<Instant> warmUpEnd(Succession succession, HeldLease heldLease) {
         return turnedUnreadyInTermAt(succession, heldLease)
-                .filter(termStart(succession, heldLease).plus(WARM_UP_START_WINDOW)::isAfter)
+                .filter(termStart(succession, heldLease).plus(WARM_UP_DETECTION_WINDOW)::isAfter)
                 .filter(_ -> !succession.holder(heldLease).isCrashLooping())
                 .map(since -> since.plus(WARM_UP_TIMEOUT));
     }
@@ -112,7 +112,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     }
 
     @Override
-    public boolean needsRevisions(Succession succession, RankedPod holder) {
+    public boolean needsWorkloadRevisions(Succession succession, RankedPod holder) {
         return false;
     }
 
@@ -125,7 +125,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** Implements {@link Succession#whyUnreadyHolderStays}. */
     static Optional<String> whyHolderStays(Succession succession, HeldLease heldLease) {
         RankedPod holder = succession.holder(heldLease);
-        if (holder.unreadySince().isEmpty() || !succession.movableLeases().contains(heldLease)) {
+        if (holder.unreadySince().isEmpty() || !succession.eligibleLeasesOfNonTerminatingHolders().contains(heldLease)) {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);

@@ -250,19 +250,19 @@ class SuccessionTest {
                         .as("seed %d", seed)
                         .anyMatch(it -> it.getType().equals("ContainersReady")
                                 && it.getStatus().equals("True"));
-                assertThat(next.isOutdated() && plannedHandover.cause() != HandoverCause.CORDON)
+                assertThat(next.hasOutdatedRevision() && plannedHandover.cause() != HandoverCause.CORDON)
                         .as("seed %d", seed)
                         .isFalse();
                 last = next;
             }
             Succession end = lock.plan();
             RankedPod holder = last;
-            assertThat(end.nextDueTime()).as("seed %d", seed).isEmpty();
+            assertThat(end.nextHandoverDueTime()).as("seed %d", seed).isEmpty();
             assertThat(end.rankedPods())
                     .as("seed %d", seed)
                     .filteredOn(pod -> pod.whyCannotTakeOver(end.pods()).isEmpty() && !pod.isCordoned())
                     .noneMatch(pod -> holder.isCordoned()
-                            || (!pod.isOutdated() && pod.preferenceRank() < holder.preferenceRank()));
+                            || (!pod.hasOutdatedRevision() && pod.preferenceRank() < holder.preferenceRank()));
             moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(250);
@@ -284,7 +284,7 @@ class SuccessionTest {
 
     /** The order, written once more. */
     private static int level(RankedPod pod) {
-        return (pod.isCordoned() ? 100 : 0) + (pod.isOutdated() ? 10 : 0) + pod.preferenceRank();
+        return (pod.isCordoned() ? 100 : 0) + (pod.hasOutdatedRevision() ? 10 : 0) + pod.preferenceRank();
     }
 
     private static ContestedLock random(Random random, boolean mayBreak) {

@@ -192,7 +192,7 @@ final class ContestedLock {
     }
 
     private static String text(PlannedHandover plannedHandover) {
-        return plannedHandover.hold().pod().getMetadata().getName()
+        return plannedHandover.heldLease().pod().getMetadata().getName()
                 + '>'
                 + plannedHandover.successor().name()
                 + ' '
@@ -211,7 +211,7 @@ final class ContestedLock {
             transfers.forEach(this::request);
             transfers.forEach(this::executeHandover);
             if (transfers.isEmpty()) {
-                Optional<Instant> next = plan.nextDueTime().filter(due -> !due.isAfter(end));
+                Optional<Instant> next = plan.nextHandoverDueTime().filter(due -> !due.isAfter(end));
                 now = next.orElse(end);
                 if (next.isEmpty()) {
                     break;
@@ -233,8 +233,8 @@ final class ContestedLock {
         String successor = plannedHandover.successor().name();
         acquire(
                 podsThatNeverAcquire.contains(successor)
-                        ? plannedHandover.hold().pod().getMetadata().getName()
+                        ? plannedHandover.heldLease().pod().getMetadata().getName()
                         : successor,
-                plannedHandover.hold().slot());
+                plannedHandover.heldLease().slot());
     }
 }

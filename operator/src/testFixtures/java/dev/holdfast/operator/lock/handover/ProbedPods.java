@@ -62,7 +62,7 @@ final class ProbedPods {
         for (long end = second + time.toSeconds(); second < end; second += PERIOD_SECONDS) {
             if (probe() || !next.isAfter(lock.now())) {
                 Succession plan = lock.run(Duration.ZERO).plan();
-                next = plan.nextDueTime().orElse(Instant.MAX);
+                next = plan.nextHandoverDueTime().orElse(Instant.MAX);
                 onHolders(plan.pods().leases().stream()
                         .map(heldLease -> plan.holder(heldLease).name())
                         .toList());
