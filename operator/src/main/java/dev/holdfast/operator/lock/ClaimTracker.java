@@ -137,8 +137,8 @@ final class ClaimTracker {
                 .collect(toUnmodifiableSet());
         Map<String, PodReport> reportsByPod = new HashMap<>();
         for (Pod pod : pods.livePods()) {
-            Map<Integer, Long> tokens = LockHolders.reportedTokens(pods.lock(), pod);
-            if (!isGivingUpLock(pods.lock(), pod) && !tokens.containsValue(0L)) {
+            Map<Integer, Long> tokens = LockHolders.reportedTokens(pods.lockName(), pod);
+            if (!isGivingUpLock(pods.lockName(), pod) && !tokens.containsValue(0L)) {
                 reportsByPod.put(
                         pod.getMetadata().getName(),
                         new PodReport(pod.getMetadata().getUid(), Map.copyOf(tokens)));
@@ -154,7 +154,7 @@ final class ClaimTracker {
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
         latestReports = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
-        return pods.contradictedBy(
+        return pods.withRedisCheckResults(
                 heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
                 unreportedHolders,
                 renewingUnreportedHolders());
@@ -181,7 +181,7 @@ final class ClaimTracker {
      */
     private static boolean isGivingUpLock(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() != null
-                || LockHolders.condition(lock, pod)
+                || LockHolders.lockConditionOf(lock, pod)
                         .filter(it -> ConditionReasons.NOT_HELD.equals(it.getReason()))
                         .isPresent();
     }

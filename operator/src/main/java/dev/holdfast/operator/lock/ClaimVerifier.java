@@ -94,7 +94,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         LockHolders rest = applyEarlierCheckResults(lock, pods);
         if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
             trackersByLock.remove(id);
-            return rest.contradictedBy(_ -> false, Set.of(), Set.of());
+            return rest.withRedisCheckResults(_ -> false, Set.of(), Set.of());
         }
         ClaimTracker tracker = trackersByLock.get(id);
         if (tracker == null || !tracker.nodeSet.equals(used.get())) {
@@ -119,10 +119,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     static LockHolders applyEarlierCheckResults(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
-                .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lock())))
-                .filter(pod -> LockHolders.reportedTokens(pods.lock(), pod).isEmpty())
+                .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lockName())))
+                .filter(pod -> LockHolders.reportedTokens(pods.lockName(), pod).isEmpty())
                 .isEmpty());
-        return pods.contradictedBy(heldLease -> TermEndReasons.historyShowsLeaseEndedOnRedis(lock, heldLease), routed, routed);
+        return pods.withRedisCheckResults(heldLease -> TermEndReasons.historyShowsLeaseEndedOnRedis(lock, heldLease), routed, routed);
     }
 
     private void startDueReads() {

@@ -107,7 +107,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         }
         List<String> names = pods.livePods().stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null
-                        && !LockHolders.hasReadinessGate(pods.lock(), pod))
+                        && !LockHolders.hasReadinessGate(pods.lockName(), pod))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();
@@ -201,7 +201,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
 
     private static Optional<DegradedCondition> detectHolderWithoutWorker(LockHolders pods) {
         return pods.holderPods().stream()
-                .filter(pod -> LockHolders.lacksWorker(pods.lock(), pod))
+                .filter(pod -> LockHolders.lacksWorker(pods.lockName(), pod))
                 .findFirst()
                 .map(pod -> ofHolder(
                         "HolderWithoutWorker",

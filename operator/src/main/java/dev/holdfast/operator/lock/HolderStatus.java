@@ -32,7 +32,7 @@ record HolderStatus(
                         heldLease.pod().getMetadata().getUid(),
                         hasMultipleSlots() ? heldLease.slot() : null,
                         heldLease.token(),
-                        heldLease.since(),
+                        heldLease.acquiredAt(),
                         crossClusterStatus.localClusterName().orElse(null)))
                 .toList();
     }

@@ -233,7 +233,7 @@ final class LockReconciliation {
 
     private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         LockHolders reported =
-                LockHolders.of(name, cachedPods()).supersededBy(CrossClusterStatus.remoteHolderToken(sharedLock));
+                LockHolders.of(name, cachedPods()).withoutLeasesOlderThan(CrossClusterStatus.remoteHolderToken(sharedLock));
         return checkClaims(reported, lock.getSpec().holders(), nodes, nodeSetCache);
     }
 
@@ -275,7 +275,7 @@ final class LockReconciliation {
                     .terminatedPodLeases
                     .drainTerminated(lock.getMetadata().getNamespace(), name)
                     .forEach(ended -> dependencies.lockAdmin.releaseLeasesAsync(
-                            nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokens()));
+                            nodeSet.get(), ready.nodes(), name, ended.pod(), ended.tokensBySlot()));
         }
     }
 
@@ -360,7 +360,7 @@ final class LockReconciliation {
         holders.leases().stream()
                 .filter(heldLease -> heldLease.token() == asked.get().token())
                 .forEach(heldLease ->
-                        dependencies.pauseController.requestHandover(holders.lock(), heldLease.pod(), asked.get()));
+                        dependencies.pauseController.requestHandover(holders.lockName(), heldLease.pod(), asked.get()));
     }
 
     private void refreshSidecarVolumes(NodeSetResolution nodes, Supplier<Optional<Duration>> volumeRefresher) {

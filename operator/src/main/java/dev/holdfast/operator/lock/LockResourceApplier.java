@@ -128,10 +128,10 @@ final class LockResourceApplier {
     /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
-                .forEach(pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lock(), pod)));
-        holders.fullyContradictedPods()
+                .forEach(pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lockName(), pod)));
+        holders.podsWithOnlyEndedLeases()
                 .forEach(
-                        pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawContradictedClaim(holders.lock(), pod)));
+                        pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawContradictedClaim(holders.lockName(), pod)));
     }
 
     /**
@@ -148,7 +148,7 @@ final class LockResourceApplier {
                 () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
         pods.allPods()
                 .forEach(pod -> errors.runOrThrowIfTransient(
-                        "Pod", () -> patches.setHolderLabel(pods.lock(), pod, targets.contains(pod))));
+                        "Pod", () -> patches.setHolderLabel(pods.lockName(), pod, targets.contains(pod))));
     }
 
     /**

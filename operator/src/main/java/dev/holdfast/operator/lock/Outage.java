@@ -66,7 +66,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         }
         // Existing pods keep their readiness gate after it is removed from the lock's spec.
         boolean isExposed = !spec.exposure().equals(Exposure.NONE)
-                || pods.livePods().stream().anyMatch(pod -> LockHolders.hasReadinessGate(pods.lock(), pod));
+                || pods.livePods().stream().anyMatch(pod -> LockHolders.hasReadinessGate(pods.lockName(), pod));
         if (pods.leases().isEmpty()) {
             return isExposed ? detectNoHealthyPod(pods) : Optional.empty();
         }
@@ -88,7 +88,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         // It suffices that one pod reports running under holdfast-run, because a pod omits that flag while it hands
         // over after a failed appHealth check.
         boolean failEverywhere = spec.appHealth() != null
-                && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lock(), pod))
+                && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lockName(), pod))
                 && candidates.stream()
                         .allMatch(
                                 pod -> conditionIfFalse("ContainersReady", pod).isPresent());
@@ -115,8 +115,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 DegradedCondition.ofHolder(
                         REASON_HOLDER_NOT_READY,
                         heldLease.pod(),
-                        "it gets no traffic, because " + whyNotReady(pods.lock(), heldLease, whyHolderStays)),
-                LockHolders.runsUnderHoldfastRun(pods.lock(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
+                        "it gets no traffic, because " + whyNotReady(pods.lockName(), heldLease, whyHolderStays)),
+                LockHolders.runsUnderHoldfastRun(pods.lockName(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
     }
 
     private static String whyNotReady(
@@ -164,14 +164,14 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         if (candidates.stream()
-                .anyMatch(pod -> whyCannotAcquire(pods.lock(), pod).isEmpty())) {
+                .anyMatch(pod -> whyCannotAcquire(pods.lockName(), pod).isEmpty())) {
             return Optional.empty();
         }
         return candidates.stream()
                 .min(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .map(pod -> "no pod holds the lock, so none gets traffic; pod "
                         + pod.getMetadata().getName() + ' '
-                        + whyCannotAcquire(pods.lock(), pod).orElseThrow())
+                        + whyCannotAcquire(pods.lockName(), pod).orElseThrow())
                 .map(message ->
                         new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), STARTUP_GRACE_PERIOD));
     }
@@ -197,12 +197,12 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
 
     private static Optional<Outage> detectHolderNotUsingLock(LockHolders pods) {
         if (!pods.holderPods().stream()
-                .allMatch(pod -> LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED))) {
+                .allMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED))) {
             return Optional.empty();
         }
         return pods.livePods().stream()
                 .filter(pod -> pods.isCampaigning(pod)
-                        && LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING))
+                        && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.ASKING))
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(waiting -> DegradedCondition.ofHolder(

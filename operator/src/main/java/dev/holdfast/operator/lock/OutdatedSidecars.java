@@ -24,7 +24,7 @@ final class OutdatedSidecars {
     static String restartAdvice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());
         List<Pod> outdated = pods.livePods().stream()
-                .filter(pod -> LockHolders.condition(pods.lock(), pod)
+                .filter(pod -> LockHolders.lockConditionOf(pods.lockName(), pod)
                         .filter(condition -> ConditionReasons.NO_QUORUM.equals(condition.getReason()))
                         .isPresent())
                 .filter(pod -> pod.getStatus().getInitContainerStatuses().stream()

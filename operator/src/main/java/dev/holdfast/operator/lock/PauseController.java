@@ -143,7 +143,7 @@ final class PauseController {
         PauseProgress pauseProgress = pausesByLockUid.computeIfAbsent(
                 uid(lock),
                 _ -> new PauseProgress(
-                        lockAdmin.newPauser(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards),
+                        lockAdmin.newPauser(pods.lockName(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards),
                         now));
         pauseProgress.lastUsedNanos = now;
         Set<String> overdueHolders = pauseProgress.firstSeenNanosByLease.entrySet().stream()
@@ -200,7 +200,7 @@ final class PauseController {
         for (LockHolders.HeldLease heldLease : pods.leases()) {
             String name = heldLease.pod().getMetadata().getName();
             if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
-                patches.withdrawClaim(pods.lock(), heldLease.pod());
+                patches.withdrawClaim(pods.lockName(), heldLease.pod());
             } else if (pauseState.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
@@ -212,7 +212,7 @@ final class PauseController {
         }
         tokens.forEach((name, token) -> pods.pod(name)
                 .ifPresent(pod ->
-                        requestHandover(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
+                        requestHandover(pods.lockName(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
     /**
@@ -224,7 +224,7 @@ final class PauseController {
                 .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, pauseState))
                 .map(LockHolders.HeldLease::pod)
                 .distinct()
-                .forEach(pod -> patches.withdrawClaim(owners.lock(), pod));
+                .forEach(pod -> patches.withdrawClaim(owners.lockName(), pod));
     }
 
     /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */
@@ -313,7 +313,7 @@ final class PauseController {
         if (now - dueAtNanos < PREFERRED_POD_WAIT_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
             return Optional.of(POLL_INTERVAL);
         }
-        boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lock());
+        boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lockName());
         markerRemovalsByLockUid.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
         return Optional.of(
                 isConfirmedByAllNodes && statusRecordsPauseMarker(lock)

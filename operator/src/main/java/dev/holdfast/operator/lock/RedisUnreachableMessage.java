@@ -25,7 +25,7 @@ final class RedisUnreachableMessage {
 
     static String message(LockHolders pods, List<String> addresses) {
         Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.livePods().stream()
-                .flatMap(pod -> LockHolders.conditionMessage(pods.lock(), pod).connectionFailure().stream())
+                .flatMap(pod -> LockHolders.conditionMessage(pods.lockName(), pod).connectionFailure().stream())
                 .toList());
         String nodes = describeAddresses(addresses);
         return "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; "

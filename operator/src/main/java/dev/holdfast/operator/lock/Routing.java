@@ -81,7 +81,7 @@ record Routing(
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
-                        && (!spec.exposure().equals(Exposure.NONE) || LockHolders.hasReadinessGate(pods.lock(), pod)))
+                        && (!spec.exposure().equals(Exposure.NONE) || LockHolders.hasReadinessGate(pods.lockName(), pod)))
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
@@ -99,7 +99,7 @@ record Routing(
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
                         .anyMatch(heldLease -> withoutTraffic.contains(heldLease.pod())
-                                && isOlderThan(heldLease.since(), UNREADY_GRACE_PERIOD, now));
+                                && isOlderThan(heldLease.acquiredAt(), UNREADY_GRACE_PERIOD, now));
         // An unreachable standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys
         // of many locks for days.
         boolean needsPeriodicRecheck = mayHaveHolderOnLostNode
@@ -124,15 +124,15 @@ record Routing(
         if (!pods.isCampaigning(standby)) {
             return false;
         }
-        if (LockHolders.hasReadinessGate(pods.lock(), holder)) {
+        if (LockHolders.hasReadinessGate(pods.lockName(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
             // A standby's report names only one holder. So with several holders, a standby also counts if it has
             // recently reported its start or a hand-over.
             Duration recently = spec.leaseDuration().plus(UNREADY_GRACE_PERIOD.multipliedBy(2));
-            return LockHolders.conditionMessage(pods.lock(), standby).report().equals(follows)
+            return LockHolders.conditionMessage(pods.lockName(), standby).report().equals(follows)
                     || (spec.holders() > 1
-                            && LockHolders.condition(pods.lock(), standby)
+                            && LockHolders.lockConditionOf(pods.lockName(), standby)
                                     .map(PodCondition::getLastTransitionTime)
                                     .filter(time -> !isOlderThan(time, recently, now))
                                     .isPresent());
@@ -148,7 +148,7 @@ record Routing(
      * not, or if the sidecar has updated the condition since.
      */
     private static Optional<String> claimWithdrawnAt(LockHolders pods, Pod pod) {
-        return LockHolders.condition(pods.lock(), pod)
+        return LockHolders.lockConditionOf(pods.lockName(), pod)
                 .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                 .map(PodCondition::getLastTransitionTime);
     }

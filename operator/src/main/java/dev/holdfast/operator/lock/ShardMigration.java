@@ -202,7 +202,7 @@ final class ShardMigration {
         List<Pod> old = pods.livePods().stream()
                 .filter(pod -> (hasWaited && LockHolders.hasSidecarEverRun(pod))
                         || (isOlderThanLock(pod, lock)
-                                && shardCountOf(pods.lock(), pod).isPresent() != isSharded))
+                                && shardCountOf(pods.lockName(), pod).isPresent() != isSharded))
                 .toList();
         return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
     }
@@ -217,7 +217,7 @@ final class ShardMigration {
                 .filter(_ -> pods.livePods().stream().anyMatch(LockHolders::hasSidecarEverRun));
         Stream<Integer> noted = pods.livePods().stream()
                 .filter(pod -> isOlderThanLock(pod, lock))
-                .flatMap(pod -> shardCountOf(pods.lock(), pod).stream());
+                .flatMap(pod -> shardCountOf(pods.lockName(), pod).stream());
         return Stream.concat(Stream.concat(reportedShardCounts(pods), shown.stream()), noted)
                 .filter(count -> count >= 2 && count <= LockFile.MOST_SHARDS)
                 .findFirst()
@@ -226,7 +226,7 @@ final class ShardMigration {
 
     private static Stream<Integer> reportedShardCounts(LockHolders pods) {
         return pods.livePods().stream()
-                .flatMap(pod -> ShardClaims.shardReport(pods.lock(), pod).stream())
+                .flatMap(pod -> ShardClaims.shardReport(pods.lockName(), pod).stream())
                 .map(ShardReport::of)
                 .filter(count -> count <= LockFile.MOST_SHARDS)
                 .sorted();
@@ -291,7 +291,7 @@ final class ShardMigration {
      */
     private static Optional<Waiting> checkForPodsWithOtherShardCount(int count, LockHolders pods) {
         List<Pod> strays = pods.livePods().stream()
-                .filter(pod -> ShardClaims.shardReport(pods.lock(), pod)
+                .filter(pod -> ShardClaims.shardReport(pods.lockName(), pod)
                         .filter(report -> report.of() != count)
                         .isPresent())
                 .toList();

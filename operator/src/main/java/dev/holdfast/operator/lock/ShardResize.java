@@ -27,12 +27,12 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
     static final ShardResize NONE = new ShardResize(0, List.of(), false);
 
     static ShardResize of(int newShardCount, LockHolders pods) {
-        if (pods.livePods().stream().noneMatch(pod -> hasConfirmedShardCount(newShardCount, pods.lock(), pod))) {
+        if (pods.livePods().stream().noneMatch(pod -> hasConfirmedShardCount(newShardCount, pods.lockName(), pod))) {
             return new ShardResize(newShardCount, pods.livePods(), false);
         }
         List<Pod> unconfirmedPods = pods.livePods().stream()
                 .filter(pod ->
-                        mustConfirmShardCount(pods.lock(), pod) && !hasConfirmedShardCount(newShardCount, pods.lock(), pod))
+                        mustConfirmShardCount(pods.lockName(), pod) && !hasConfirmedShardCount(newShardCount, pods.lockName(), pod))
                 .toList();
         return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }
@@ -47,7 +47,7 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
      */
     private static boolean mustConfirmShardCount(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null
-                && LockHolders.condition(lock, pod)
+                && LockHolders.lockConditionOf(lock, pod)
                         .filter(it -> !ConditionReasons.SUPERSEDED.equals(it.getReason()))
                         .isPresent();
     }

@@ -38,7 +38,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
                         heldLease.pod().getMetadata().getUid(),
                         heldLease.slot(),
                         heldLease.token(),
-                        heldLease.since()))
+                        heldLease.acquiredAt()))
                 .toList();
     }
 

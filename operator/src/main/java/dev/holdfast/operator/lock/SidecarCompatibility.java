@@ -36,7 +36,7 @@ record SidecarCompatibility(boolean isLeaseLimitRequired, Optional<String> incom
         Optional<String> refusing = incompatibleImage
                 .filter(image -> image.equals(withoutRegistry(injectedImage)) || images.contains(image))
                 .or(() -> livePods.stream()
-                        .filter(pod -> isLeaseLimitRequired && LockHolders.hasRefusedConfiguration(pod))
+                        .filter(pod -> isLeaseLimitRequired && LockHolders.hasSidecarRejectedConfiguration(pod))
                         .map(SidecarCompatibility::sidecarImageOf)
                         .findAny());
         boolean areAllCurrent = images.stream().allMatch(withoutRegistry(injectedImage)::equals);

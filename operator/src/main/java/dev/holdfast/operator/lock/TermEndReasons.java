@@ -109,7 +109,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
         }
-        if (isContradictedByRedis(term) || pod.filter(pods::isClaimWithdrawn).isPresent()) {
+        if (isContradictedByRedis(term) || pod.filter(pods::isClaimWithdrawnByRedisCheck).isPresent()) {
             return CONTRADICTED_BY_REDIS.applyTo(term, until);
         }
         Optional<EndReason> requested = pod.flatMap(it -> reasonFromHandoverRequest(it, term));
@@ -211,10 +211,10 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private Optional<EndReason> reasonFromHandoverRequest(Pod pod, Turn term) {
-        String cause = HandoverCause.recordedCause(pods.lock(), pod, term.fencingToken())
+        String cause = HandoverCause.recordedCause(pods.lockName(), pod, term.fencingToken())
                 .map(HandoverCause::historyMessage)
                 .orElse("on request");
-        return HandoverCause.lastResignRequest(pods.lock(), pod)
+        return HandoverCause.lastResignRequest(pods.lockName(), pod)
                 .filter(request -> request.token() == term.fencingToken())
                 .map(request -> request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)
                         ? new EndReason("Suspended", null)
@@ -222,7 +222,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     private boolean ownsOtherShardsButNotThisOne(Pod pod, Turn term) {
-        return ShardClaims.shardReport(pods.lock(), pod)
+        return ShardClaims.shardReport(pods.lockName(), pod)
                 .filter(report -> report.shards().stream()
                         .noneMatch(owned -> owned.shard() == LockHistory.slotOrZero(term.slot())
                                 && owned.token() == term.fencingToken()))
@@ -231,7 +231,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
     /** The pod's condition, if its own sidecar, and not the operator, has set it to false. */
     private Optional<PodCondition> notHeldReport(Pod pod) {
-        return LockHolders.condition(pods.lock(), pod)
+        return LockHolders.lockConditionOf(pods.lockName(), pod)
                 .filter(condition -> condition.getStatus().equals("False")
                         && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));
     }

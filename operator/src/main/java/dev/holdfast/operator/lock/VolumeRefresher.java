@@ -68,13 +68,13 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         int step = resize.requiresPause() ? 2 : resize.newShardCount() > 0 ? 1 : 0;
         Predicate<Pod> isBehind = step == 1
                 ? resize.unconfirmedPods()::contains
-                : pod -> LockHolders.condition(pods.lock(), pod).isPresent()
+                : pod -> LockHolders.lockConditionOf(pods.lockName(), pod).isPresent()
                         && (isPaused != pods.isSuspended(pod)
                                 || (step == 0
                                         && ShardResize.hasConfirmedShardCount(
                                                 Objects.requireNonNullElse(
                                                         lock.getSpec().shards(), 0),
-                                                pods.lock(),
+                                                pods.lockName(),
                                                 pod)));
         return triggerRefresh(pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
     }
@@ -87,7 +87,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {
-            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lock()), generation);
+            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lockName()), generation);
         }
         return isAnyLeft ? Optional.of(RETRY_DELAY) : Optional.empty();
     }
@@ -98,8 +98,8 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      * too. It would otherwise learn of the resume up to a minute late.
      */
     private static boolean mayBeUnableToReport(LockHolders pods, Pod pod) {
-        return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lock()))
-                && LockHolders.condition(pods.lock(), pod)
+        return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lockName()))
+                && LockHolders.lockConditionOf(pods.lockName(), pod)
                         .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                         .isPresent();
     }

@@ -96,7 +96,7 @@ final class WaitingPodNotifier {
                 .toList();
         boolean isSuspended = lock.getSpec().suspends();
         String message = isSuspended
-                ? "waits for lock " + holders.lock() + ", which is suspended; remove its spec.suspend to resume"
+                ? "waits for lock " + holders.lockName() + ", which is suspended; remove its spec.suspend to resume"
                 : message(holders);
         LockEventState state = stateByLockUid.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
             LockEventState first = new LockEventState(now);
@@ -175,7 +175,7 @@ final class WaitingPodNotifier {
                 .limit(MAX_LISTED_PODS)
                 .map(pod -> pod.getMetadata().getName())
                 .collect(joining(", "));
-        return "waits for lock " + holders.lock() + ", held by " + (count == 1 ? "pod " : "pods ") + names
+        return "waits for lock " + holders.lockName() + ", held by " + (count == 1 ? "pod " : "pods ") + names
                 + (count > MAX_LISTED_PODS ? " and " + (count - MAX_LISTED_PODS) + " more" : "")
                 + "; until this pod holds it, the startup probe of container holdfast fails as intended";
     }

@@ -213,14 +213,14 @@ class LockHistoryTest {
 
     private List<Turn> fold() {
         LockHolders present = LockHolders.of("books", List.copyOf(pods.values()))
-                .contradictedBy(heldLease -> heldLease.token() == contradicted, Set.of(), Set.of());
+                .withRedisCheckResults(heldLease -> heldLease.token() == contradicted, Set.of(), Set.of());
         List<Holder> holders = present.leases().stream()
                 .map(heldLease -> new Holder(
                         heldLease.pod().getMetadata().getName(),
                         heldLease.pod().getMetadata().getUid(),
                         spec.holders() > 1 ? heldLease.slot() : null,
                         heldLease.token(),
-                        heldLease.since()))
+                        heldLease.acquiredAt()))
                 .toList();
         history = LockHistory.nextHistory(history, known, holders, new TermEndReasons(spec, present, now));
         known = holders;

@@ -179,7 +179,7 @@ class LockStatusWriterTest {
     void aPrunedFieldCausesNeitherAWriteNorAnEvent(KubernetesClient client) {
         var lock = client.resource(create(client));
         List<Pod> pods = IntStream.range(0, 40).mapToObj(i -> pod(i, true)).toList();
-        LockHolders contradicted = LockHolders.of("late", pods).contradictedBy(_ -> true, Set.of(), Set.of());
+        LockHolders contradicted = LockHolders.of("late", pods).withRedisCheckResults(_ -> true, Set.of(), Set.of());
         showDegraded(lock.get(), "starting", contradicted);
         assertThat(lock.get().getStatus().degradedPods()).hasSize(DistributedLockStatus.MOST_DEGRADED_PODS);
 

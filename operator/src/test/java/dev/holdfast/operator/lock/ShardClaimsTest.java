@@ -130,7 +130,7 @@ class ShardClaimsTest {
                         heldLease.pod().getMetadata().getUid(),
                         heldLease.slot(),
                         heldLease.token(),
-                        heldLease.since()))
+                        heldLease.acquiredAt()))
                 .toList();
         history = LockHistory.nextHistory(
                 history, known, holders, new TermEndReasons(lock.getSpec(), owners, START.plusSeconds(second)));

@@ -210,7 +210,7 @@ class TrafficRouterTest {
         inApiServer = current;
         DistributedLock lock = Serialization.unmarshal("metadata: {uid: '1'}\nspec: " + spec, DistributedLock.class);
         LockHolders pods = LockHolders.of("pay", pods(cached))
-                .contradictedBy(_ -> false, namesWith(cached, ".*(silent|renews).*"), namesWith(cached, ".*renews.*"));
+                .withRedisCheckResults(_ -> false, namesWith(cached, ".*(silent|renews).*"), namesWith(cached, ".*renews.*"));
         TrafficRouter.UnreachableMarker marker = (pod, ttl) -> {
             marks.add(ttl);
             marked.remove(pod);

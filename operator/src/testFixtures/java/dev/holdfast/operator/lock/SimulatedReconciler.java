@@ -159,7 +159,7 @@ final class SimulatedReconciler {
         LockHolders checked = claims.updateAndCheckReports(
                 rest, lock.getSpec().leaseDuration(), lock.getSpec().holders());
         return world.bug() == PlantedBug.NO_ROUTE_BY_REDIS
-                ? checked.contradictedBy(_ -> false, checked.unreportedHolders(), Set.of())
+                ? checked.withRedisCheckResults(_ -> false, checked.unreportedHolders(), Set.of())
                 : checked;
     }
 

@@ -28,7 +28,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
 
     void withdrawClaims(LockHolders holders) {
         holders.staleClaimants().forEach(pod -> withdraw(pod, "superseded"));
-        holders.fullyContradictedPods().forEach(pod -> withdraw(pod, WithdrawalMessages.CONTRADICTED));
+        holders.podsWithOnlyEndedLeases().forEach(pod -> withdraw(pod, WithdrawalMessages.CONTRADICTED));
     }
 
     private void withdraw(Pod cached, String message) {
@@ -96,7 +96,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
                         heldLease.pod().getMetadata().getUid(),
                         heldLease.slot(),
                         heldLease.token(),
-                        heldLease.since(),
+                        heldLease.acquiredAt(),
                         null))
                 .toList();
         var history = LockHistory.nextHistory(

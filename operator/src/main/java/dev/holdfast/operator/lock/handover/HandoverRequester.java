@@ -119,7 +119,7 @@ public final class HandoverRequester {
      */
     private LockHolders withoutLostStandbys(LockHolders pods) {
         List<Pod> gated = pods.livePods().stream()
-                .filter(pod -> LockHolders.hasReadinessGate(pods.lock(), pod)
+                .filter(pod -> LockHolders.hasReadinessGate(pods.lockName(), pod)
                         && !pods.holderPods().contains(pod))
                 .toList();
         Set<String> lost = liveReads.findLostKubernetesNodes(gated);
@@ -128,7 +128,7 @@ public final class HandoverRequester {
                         !gated.contains(pod) || !lost.contains(pod.getSpec().getNodeName()))
                 .toList();
         return new LockHolders(
-                pods.lock(),
+                pods.lockName(),
                 pods.leases(),
                 pods.staleClaimants(),
                 rest,
@@ -161,7 +161,7 @@ public final class HandoverRequester {
     }
 
     private void request(DistributedLock lock, Succession succession, PlannedHandover plannedHandover) {
-        String name = succession.pods().lock();
+        String name = succession.pods().lockName();
         HeldLease heldLease = plannedHandover.heldLease();
         ResignRequest request = plannedHandover.resignRequest();
         if (isAlreadyRequested(succession, plannedHandover)) {
@@ -198,8 +198,8 @@ public final class HandoverRequester {
         LockHolders pods = succession.pods();
         succession
                 .podsWithExpiredFailure()
-                .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lock())));
-        String annotation = Nomination.annotationName(pods.lock());
+                .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lockName())));
+        String annotation = Nomination.annotationName(pods.lockName());
         for (HeldLease heldLease : pods.leases()) {
             if (holderStillHasNomination(succession, heldLease)
                     && !succession
@@ -213,7 +213,7 @@ public final class HandoverRequester {
             return; // A named pod may be about to acquire the lock.
         }
         for (RankedPod pod : succession.rankedPods()) {
-            Nomination.of(pods.lock(), pod.pod())
+            Nomination.of(pods.lockName(), pod.pod())
                     .filter(nomination -> !nomination.isFailureReported() && hasNominationFailed(pod.pod(), nomination, pods))
                     .ifPresent(nomination -> {
                         events.warning(
@@ -234,7 +234,7 @@ public final class HandoverRequester {
      * removed once the holder has kept the lock for {@link Succession#STABILIZATION_PERIOD}.
      */
     private static boolean holderStillHasNomination(Succession succession, HeldLease heldLease) {
-        return Nomination.of(succession.pods().lock(), heldLease.pod()).isPresent();
+        return Nomination.of(succession.pods().lockName(), heldLease.pod()).isPresent();
     }
 
     private static boolean hasNominationFailed(Pod pod, Nomination nomination, LockHolders pods) {

@@ -50,11 +50,11 @@ record RankedPod(
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
         }
-        return whyCannotWork(pods.lock())
+        return whyCannotWork(pods.lockName())
                 .or(() -> pods.isCampaigning(pod)
                         ? Optional.empty()
                         : Optional.of("its sidecar does not campaign; see the pod's condition "
-                                + PodContract.conditionType(pods.lock())));
+                                + PodContract.conditionType(pods.lockName())));
     }
 
     /**

@@ -37,7 +37,7 @@ final class RolloutPolicy implements HandoverPolicy {
      */
     private static boolean needsHandoverBeforeOldPodStops(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
-        return LockHolders.runsUnderHoldfastRun(succession.pods().lock(), pod.pod())
+        return LockHolders.runsUnderHoldfastRun(succession.pods().lockName(), pod.pod())
                 || exposure.readinessGate() != ReadinessGate.Off
                 || exposure.service() != null;
     }
@@ -47,7 +47,7 @@ final class RolloutPolicy implements HandoverPolicy {
      * hanging. A rollout with a readiness gate does not wait, because it needs the hand-over to complete.
      */
     private static boolean shouldWaitForWorker(Succession succession, RankedPod pod, RankedPod holder) {
-        String lock = succession.pods().lock();
+        String lock = succession.pods().lockName();
         return succession.spec().exposure().readinessGate() == ReadinessGate.Off
                 && LockHolders.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
                 && LockHolders.conditionMessage(lock, pod.pod()).has(Flag.NEVER_ASKED);
@@ -74,7 +74,7 @@ final class RolloutPolicy implements HandoverPolicy {
      */
     @Override
     public boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
-        String lock = succession.pods().lock();
+        String lock = succession.pods().lockName();
         long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
                 .filter(token ->

@@ -108,8 +108,8 @@ public record Succession(
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
                         .anyMatch(pod ->
-                                LockHolders.conditionMessage(pods.lock(), pod).has(Flag.ASKING));
-        return pod -> isWanted && LockHolders.conditionMessage(pods.lock(), pod).has(Flag.NEVER_ASKED);
+                                LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.ASKING));
+        return pod -> isWanted && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
@@ -156,12 +156,12 @@ public record Succession(
      */
     private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         Optional<RankedPod> failed = pendingRequest(heldLease)
-                .filter(request -> PlannedHandover.isFromOperator(pods.lock(), heldLease.pod(), request))
+                .filter(request -> PlannedHandover.isFromOperator(pods.lockName(), heldLease.pod(), request))
                 .flatMap(request -> rankedPods.stream()
                         .filter(pod -> pod.name().equals(request.successor()))
                         .findAny())
                 .filter(pod -> !pod.isHolderOf(heldLease)
-                        && pod.whyCannotWork(pods.lock()).isPresent());
+                        && pod.whyCannotWork(pods.lockName()).isPresent());
         return pendingHandoverCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
                     .filter(pod ->
@@ -184,10 +184,10 @@ public record Succession(
     /** The pods whose {@link PodFailure} annotation has expired, so that the operator should remove it. */
     List<Pod> podsWithExpiredFailure() {
         List<Pod> failed = pods.livePods().stream()
-                .filter(pod -> PodFailure.of(pods.lock(), pod).isPresent())
+                .filter(pod -> PodFailure.of(pods.lockName(), pod).isPresent())
                 .toList();
         boolean haveExpired = failed.stream()
-                .flatMap(pod -> PodFailure.of(pods.lock(), pod).stream())
+                .flatMap(pod -> PodFailure.of(pods.lockName(), pod).stream())
                 .allMatch(failure ->
                         failure.backoffEnd().plus(FAILURE_RESET_DELAY).isBefore(now));
         return haveExpired ? failed : List.of();
@@ -265,7 +265,7 @@ public record Succession(
 
     /** When the backoff of the pod's {@link PodFailure} ends. Empty if it has none, or if this cause ignores it. */
     Optional<Instant> backoffEnd(RankedPod pod, HandoverCause cause) {
-        return PodFailure.of(pods.lock(), pod.pod())
+        return PodFailure.of(pods.lockName(), pod.pod())
                 .filter(HandoverPolicy.of(cause)::waitsForBackoff)
                 .map(PodFailure::backoffEnd);
     }
@@ -275,19 +275,19 @@ public record Succession(
      * if it was for an earlier term, because the record is removed once a pod has taken and kept the lock.
      */
     Optional<Nomination> failedNomination(HeldLease heldLease, RankedPod pod) {
-        return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != heldLease.token());
+        return Nomination.of(pods.lockName(), pod.pod()).filter(named -> named.token() != heldLease.token());
     }
 
     /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
     Optional<ResignRequest> pendingRequest(HeldLease heldLease) {
-        return HandoverCause.lastResignRequest(pods.lock(), heldLease.pod())
+        return HandoverCause.lastResignRequest(pods.lockName(), heldLease.pod())
                 .filter(request -> request.token() == heldLease.token());
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
     private Optional<HandoverCause> pendingHandoverCause(HeldLease heldLease) {
         return pendingRequest(heldLease)
-                .flatMap(_ -> HandoverCause.recordedCause(pods.lock(), heldLease.pod(), heldLease.token()));
+                .flatMap(_ -> HandoverCause.recordedCause(pods.lockName(), heldLease.pod(), heldLease.token()));
     }
 
     RankedPod holder(HeldLease heldLease) {
@@ -298,6 +298,6 @@ public record Succession(
     }
 
     Instant heldSince(HeldLease heldLease) {
-        return holder(heldLease).parseTimeOrCreationTime(Optional.ofNullable(heldLease.since()));
+        return holder(heldLease).parseTimeOrCreationTime(Optional.ofNullable(heldLease.acquiredAt()));
     }
 }

@@ -36,7 +36,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return holder.unreadySince().isPresent()
                 && whyReadinessIsIgnored(succession, holder).isEmpty()
-                && !pod.runsOnlyAsHolder(succession.pods().lock());
+                && !pod.runsOnlyAsHolder(succession.pods().lockName());
     }
 
     /**
@@ -48,7 +48,7 @@ final class UnreadyPolicy implements HandoverPolicy {
         if (!idleUntil.equals(Optional.of(IdleUntil.Ready))) {
             return Optional.of(idleUntil.isEmpty() ? "the lock has spec.keepIdleHolder" : "the lock has no exposure");
         }
-        return holder.runsOnlyAsHolder(succession.pods().lock())
+        return holder.runsOnlyAsHolder(succession.pods().lockName())
                 ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
                 : holder.whyHandoverIsHarmful();
     }

@@ -71,10 +71,10 @@ public class LiveReads {
                             .filter(pod -> pod.getMetadata()
                                     .getUid()
                                     .equals(old.getMetadata().getUid()))
-                            .filter(pod -> LockHolders.locksOf(pod).contains(cached.lock()))
+                            .filter(pod -> LockHolders.locksOf(pod).contains(cached.lockName()))
                             .ifPresent(current::add);
                 });
-        return cached.withPods(current);
+        return cached.withUpdatedPods(current);
     }
 
     /**

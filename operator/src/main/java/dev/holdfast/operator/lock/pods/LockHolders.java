@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * The sidecars decide who holds the lock, and the operator only shows the result. If several pods claim the same slot,
  * the one with the greatest fencing token acquired it last.
  *
- * @param lock the name of the lock
+ * @param lockName the name of the lock
  * @param leases the current leases, ordered by slot
  * @param staleClaimants the pods whose condition wrongly claims the lock, because they are superseded or their sidecar has
  *     exited
@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  *     duration
  */
 public record LockHolders(
-        String lock,
+        String lockName,
         List<HeldLease> leases,
         List<Pod> staleClaimants,
         List<Pod> livePods,
@@ -65,7 +65,7 @@ public record LockHolders(
      * The message that the operator writes into a pod's condition when Redis shows that the pod's reported lease has
      * ended. Later leaders of the operator look for this exact text.
      */
-    static final String CONTRADICTED_MESSAGE =
+    static final String CONTRADICTED_BY_REDIS_MESSAGE =
             "Redis shows that its lease has ended, and its sidecar has not reported that";
 
     /**
@@ -79,10 +79,10 @@ public record LockHolders(
      *
      * @param slot the slot of a lock with several holders, or the shard
      * @param token the fencing token; 0 if it is unknown
-     * @param since when the pod acquired the lease; null if the condition has no transition time, which is optional
+     * @param acquiredAt when the pod acquired the lease; null if the condition has no transition time, which is optional
      */
     public record HeldLease(
-            Pod pod, int slot, long token, @Nullable String since) {}
+            Pod pod, int slot, long token, @Nullable String acquiredAt) {}
 
     /** Creates a snapshot from the pods' reports alone, before any comparison with Redis. */
     LockHolders(
@@ -117,11 +117,11 @@ public record LockHolders(
      * Returns a copy without the leases whose fencing token is smaller than that of a holder in another cluster. Their
      * pods move to {@code staleClaimants}.
      */
-    public LockHolders supersededBy(long token) {
+    public LockHolders withoutLeasesOlderThan(long token) {
         Stream<Pod> superseded =
                 leases.stream().filter(heldLease -> heldLease.token < token).map(HeldLease::pod);
         return new LockHolders(
-                lock,
+                lockName,
                 leases.stream().filter(heldLease -> heldLease.token >= token).toList(),
                 Stream.concat(staleClaimants.stream(), superseded).toList(),
                 livePods,
@@ -135,10 +135,10 @@ public record LockHolders(
      * Returns a copy with the results of a check against Redis: which reported leases have ended, and which pods hold a
      * lease without reporting it.
      */
-    public LockHolders contradictedBy(
+    public LockHolders withRedisCheckResults(
             Predicate<HeldLease> hasEnded, Set<String> unreportedPods, Set<String> renewingPods) {
         return new LockHolders(
-                lock,
+                lockName,
                 leases.stream().filter(hasEnded.negate()).toList(),
                 staleClaimants,
                 livePods,
@@ -153,15 +153,15 @@ public record LockHolders(
      * Returns a snapshot of newer versions of the pods. The results of the check against Redis are kept for the pods
      * whose condition has not changed.
      */
-    LockHolders withPods(Collection<Pod> current) {
+    LockHolders withUpdatedPods(Collection<Pod> current) {
         Set<String> unchanged = current.stream()
                 .filter(pod -> pod(pod.getMetadata().getName())
-                        .flatMap(old -> condition(lock, old))
-                        .equals(condition(lock, pod)))
+                        .flatMap(old -> lockConditionOf(lockName, old))
+                        .equals(lockConditionOf(lockName, pod)))
                 .map(pod -> pod.getMetadata().getName())
                 .collect(toSet());
-        return of(lock, current)
-                .contradictedBy(
+        return of(lockName, current)
+                .withRedisCheckResults(
                         heldLease ->
                                 unchanged.contains(heldLease.pod.getMetadata().getName())
                                         && !hasLeaseIn(leases, heldLease.pod),
@@ -175,7 +175,7 @@ public record LockHolders(
      * The pods whose reported leases have all ended according to Redis. A pod that still owns other shards is left out,
      * because its condition is still correct.
      */
-    public List<Pod> fullyContradictedPods() {
+    public List<Pod> podsWithOnlyEndedLeases() {
         return livePods.stream()
                 .filter(pod -> hasLeaseIn(contradictedLeases, pod) && !hasLeaseIn(leases, pod))
                 .toList();
@@ -185,9 +185,9 @@ public record LockHolders(
      * Whether the operator has set this pod's condition to false because its lease had ended on Redis, and the sidecar
      * has not updated the condition since.
      */
-    public boolean isClaimWithdrawn(Pod pod) {
-        return condition(lock, pod)
-                .filter(it -> CONTRADICTED_MESSAGE.equals(it.getMessage()))
+    public boolean isClaimWithdrawnByRedisCheck(Pod pod) {
+        return lockConditionOf(lockName, pod)
+                .filter(it -> CONTRADICTED_BY_REDIS_MESSAGE.equals(it.getMessage()))
                 .isPresent();
     }
 
@@ -199,7 +199,7 @@ public record LockHolders(
         return livePods.stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null)
                 .filter(pod -> hasLeaseIn(contradictedLeases, pod)
-                        || isClaimWithdrawn(pod)
+                        || isClaimWithdrawnByRedisCheck(pod)
                         || unreportedHolders.contains(pod.getMetadata().getName()))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
@@ -304,7 +304,7 @@ public record LockHolders(
     public Optional<Instant> withoutQuorumSince() {
         List<Optional<PodCondition>> conditions = livePods.stream()
                 .filter(LockHolders::isCandidate)
-                .map(pod -> condition(lock, pod))
+                .map(pod -> lockConditionOf(lockName, pod))
                 .toList();
         boolean isWithout = conditions.stream()
                 .allMatch(condition -> condition
@@ -340,13 +340,13 @@ public record LockHolders(
 
     /** Whether the webhook assigned this node set to the pod for this lock. */
     public boolean isAssignedToNodeSet(String nodeSet, Pod pod) {
-        return annotationValues(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lock + '=' + nodeSet)::equals);
+        return annotationValues(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lockName + '=' + nodeSet)::equals);
     }
 
     /** Whether the webhook assigned a different node set to the pod for this lock. */
     private boolean isAssignedToOtherNodeSet(String nodeSet, Pod pod) {
         return annotationValues(pod, PodContract.NODE_SETS_ANNOTATION)
-                .anyMatch(note -> note.startsWith(lock + '=') && !note.equals(lock + '=' + nodeSet));
+                .anyMatch(note -> note.startsWith(lockName + '=') && !note.equals(lockName + '=' + nodeSet));
     }
 
     /** The comma-separated values of an annotation. */
@@ -365,7 +365,7 @@ public record LockHolders(
                 .collect(toSet());
     }
 
-    public static Optional<PodCondition> condition(String lock, Pod pod) {
+    public static Optional<PodCondition> lockConditionOf(String lock, Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getConditions().stream())
                 .filter(condition -> condition.getType().equals(PodContract.conditionType(lock)))
@@ -375,12 +375,12 @@ public record LockHolders(
     /** The message of the pod's condition, which is empty if the pod has no condition for this lock. */
     public static ConditionMessage conditionMessage(String lock, Pod pod) {
         return ConditionMessage.parse(
-                condition(lock, pod).map(PodCondition::getMessage).orElse(""));
+                lockConditionOf(lock, pod).map(PodCondition::getMessage).orElse(""));
     }
 
     /** The cause that the pod's condition gives for not holding the lock. */
     public static Optional<Cause> notHeldCause(String lock, Pod pod) {
-        return condition(lock, pod)
+        return lockConditionOf(lock, pod)
                 .flatMap(it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()));
     }
 
@@ -411,7 +411,7 @@ public record LockHolders(
     }
 
     static Optional<HeldLease> reportedLease(String lock, Pod pod) {
-        return condition(lock, pod)
+        return lockConditionOf(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> reportedLease(lock, pod, condition))
                 // The condition of a shard owner is true as well, but names no slot. ShardClaims handles those pods.
@@ -447,7 +447,7 @@ public record LockHolders(
 
     private boolean reportsReason(Pod pod, String reason) {
         return isCandidate(pod)
-                && condition(lock, pod)
+                && lockConditionOf(lockName, pod)
                         .filter(condition -> reason.equals(condition.getReason()))
                         .isPresent();
     }
@@ -517,7 +517,7 @@ public record LockHolders(
     }
 
     /** Whether the pod's sidecar has exited with the code for an invalid configuration. */
-    public static boolean hasRefusedConfiguration(Pod pod) {
+    public static boolean hasSidecarRejectedConfiguration(Pod pod) {
         return sidecarStatus(pod)
                 .flatMap(container -> Stream.of(container.getState(), container.getLastState()))
                 .anyMatch(state -> state != null
@@ -561,7 +561,7 @@ public record LockHolders(
      * clock of the pod's Kubernetes node.
      */
     private static boolean hasAcquiringSidecarExited(HeldLease heldLease) {
-        return isTerminated(heldLease.pod) || hasSidecarExitedSince(heldLease.since, heldLease.pod);
+        return isTerminated(heldLease.pod) || hasSidecarExitedSince(heldLease.acquiredAt, heldLease.pod);
     }
 
     public static boolean hasSidecarExitedSince(@Nullable String time, Pod pod) {

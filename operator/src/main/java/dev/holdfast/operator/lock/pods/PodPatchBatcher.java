@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class PodPatchBatcher {
 
     /** The latest batch for each pod uid and resource version, until its response has arrived. Guarded by this. */
-    private final Map<String, Batch> latestBatches = new HashMap<>();
+    private final Map<String, Batch> latestBatchByPodVersion = new HashMap<>();
 
     private static final class Batch {
         private Map<?, ?> patch = Map.of();
@@ -41,9 +41,9 @@ final class PodPatchBatcher {
         Batch before;
         Batch batch;
         synchronized (this) {
-            before = latestBatches.get(key);
+            before = latestBatchByPodVersion.get(key);
             batch = before == null || before.isSent ? new Batch() : before;
-            latestBatches.put(key, batch);
+            latestBatchByPodVersion.put(key, batch);
             batch.patch = merge(batch.patch, patch);
         }
         if (batch != before) {
@@ -70,7 +70,7 @@ final class PodPatchBatcher {
             batch.response.completeExceptionally(e);
         }
         synchronized (this) {
-            latestBatches.remove(key, batch);
+            latestBatchByPodVersion.remove(key, batch);
         }
     }
 

@@ -38,7 +38,7 @@ public final class PodPatches {
     private final Logger log = LoggerFactory.getLogger(PodPatches.class);
     private final KubernetesClient client;
     private final Clock wallClock;
-    private final PodPatchBatcher batches = new PodPatchBatcher();
+    private final PodPatchBatcher batcher = new PodPatchBatcher();
 
     public PodPatches(KubernetesClient client, Clock wallClock) {
         this.client = client;
@@ -119,7 +119,7 @@ public final class PodPatches {
      * lease as ended. The message stays until the sidecar next updates the condition.
      */
     public void withdrawContradictedClaim(String lock, Pod pod) {
-        withdrawClaim(lock, pod, LockHolders.CONTRADICTED_MESSAGE);
+        withdrawClaim(lock, pod, LockHolders.CONTRADICTED_BY_REDIS_MESSAGE);
     }
 
     private void withdrawClaim(String lock, Pod pod, String message) {
@@ -162,7 +162,7 @@ public final class PodPatches {
     private boolean patch(Pod pod, Map<String, @Nullable Object> patch) {
         try {
             // Pass the pod object: given only a name, the client would read the pod first.
-            batches.send(
+            batcher.send(
                     patch,
                     text -> client.resource(pod)
                             .subresource("status")

@@ -74,7 +74,7 @@ public final class ShardClaims {
      * because a copy of the pod would have the annotation but not the condition.
      */
     public static Optional<ShardReport> shardReport(String lock, Pod pod) {
-        return LockHolders.condition(lock, pod)
+        return LockHolders.lockConditionOf(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(_ -> pod.getMetadata().getAnnotations().get(PodContract.shardsAnnotation(lock)))
                 .flatMap(ShardReport::inAnnotation);
@@ -108,7 +108,7 @@ public final class ShardClaims {
      */
     private static boolean hasReportingSidecarExited(String lock, Pod pod, ShardReport report) {
         String written = Stream.concat(
-                        LockHolders.condition(lock, pod)
+                        LockHolders.lockConditionOf(lock, pod)
                                 .map(PodCondition::getLastTransitionTime)
                                 .map(Instant::parse)
                                 .stream(),

@@ -17,17 +17,17 @@ public final class TerminatedPodLeases {
     private static final int MAX_TRACKED_PODS = 256;
 
     /** The tracked leases by pod and lock, the least recently updated first. */
-    private final LinkedHashMap<PodLockKey, LastLeases> leasesByPod = new LinkedHashMap<>();
+    private final LinkedHashMap<PodLockKey, LastLeases> leasesByPodAndLock = new LinkedHashMap<>();
 
     private record PodLockKey(String namespace, String lock, String podUid) {}
 
     /**
      * The leases that a terminating pod held last. Usually its sidecar has already released them.
      *
-     * @param tokens the fencing tokens by slot or shard
+     * @param tokensBySlot the fencing tokens by slot or shard
      * @param haveContainersExited whether all containers of the pod have exited
      */
-    public record LastLeases(String pod, Map<Integer, Long> tokens, boolean haveContainersExited) {}
+    public record LastLeases(String pod, Map<Integer, Long> tokensBySlot, boolean haveContainersExited) {}
 
     public synchronized void onUpdate(Pod before, Pod updated) {
         if (!before.getMetadata().getUid().equals(updated.getMetadata().getUid())
@@ -44,18 +44,18 @@ public final class TerminatedPodLeases {
                         lock,
                         updated.getMetadata().getUid());
                 Map<Integer, Long> tokens = LockHolders.reportedTokens(lock, before);
-                Optional.ofNullable(leasesByPod.get(podLockKey))
-                        .ifPresent(earlier -> earlier.tokens.forEach(tokens::putIfAbsent));
+                Optional.ofNullable(leasesByPodAndLock.get(podLockKey))
+                        .ifPresent(earlier -> earlier.tokensBySlot.forEach(tokens::putIfAbsent));
                 if (!tokens.isEmpty()) {
-                    leasesByPod.putLast(
+                    leasesByPodAndLock.putLast(
                             podLockKey,
                             new LastLeases(
                                     updated.getMetadata().getName(),
                                     tokens,
                                     LockHolders.haveAllContainersExited(updated)));
                 }
-                if (leasesByPod.size() > MAX_TRACKED_PODS) {
-                    leasesByPod.pollFirstEntry();
+                if (leasesByPodAndLock.size() > MAX_TRACKED_PODS) {
+                    leasesByPodAndLock.pollFirstEntry();
                 }
             }
         }
@@ -66,12 +66,12 @@ public final class TerminatedPodLeases {
      * a deleted lock of the same name.
      */
     public synchronized List<LastLeases> drainTerminated(String namespace, String lock) {
-        List<PodLockKey> ended = leasesByPod.entrySet().stream()
+        List<PodLockKey> ended = leasesByPodAndLock.entrySet().stream()
                 .filter(it -> it.getValue().haveContainersExited
                         && it.getKey().lock.equals(lock)
                         && it.getKey().namespace.equals(namespace))
                 .map(Map.Entry::getKey)
                 .toList();
-        return ended.stream().map(leasesByPod::remove).toList();
+        return ended.stream().map(leasesByPodAndLock::remove).toList();
     }
 }

@@ -111,7 +111,7 @@ final class ContestedLock {
     }
 
     ContestedLock reportFlags(String pod, Flag... flags) {
-        LockHolders.condition(NAME, pod(pod))
+        LockHolders.lockConditionOf(NAME, pod(pod))
                 .orElseThrow()
                 .setMessage(new ConditionMessage(0, Set.of(flags), "").text());
         return this;

@@ -34,7 +34,7 @@ public final class OfflineHandoverRequester {
                 .replanWithLiveReads(lock, cached)
                 .ifPresent(confirmed -> confirmed.dueHandovers().stream()
                         .filter(it -> !confirmed.pendingRequest(it.heldLease()).equals(Optional.of(it.resignRequest())))
-                        .flatMap(it -> it.patches(confirmed.pods().lock(), confirmed.now()).stream())
+                        .flatMap(it -> it.patches(confirmed.pods().lockName(), confirmed.now()).stream())
                         .forEach(patch -> annotate.accept(patch.pod(), patch.annotations())));
     }
 

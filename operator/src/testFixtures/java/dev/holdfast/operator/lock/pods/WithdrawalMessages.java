@@ -6,7 +6,7 @@ package dev.holdfast.operator.lock.pods;
  */
 public final class WithdrawalMessages {
 
-    public static final String CONTRADICTED = LockHolders.CONTRADICTED_MESSAGE;
+    public static final String CONTRADICTED = LockHolders.CONTRADICTED_BY_REDIS_MESSAGE;
 
     private WithdrawalMessages() {}
 }
