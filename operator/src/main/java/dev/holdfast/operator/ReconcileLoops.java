@@ -314,7 +314,7 @@ final class ReconcileLoops implements AutoCloseable {
      * caches, and blocks on network calls.
      */
     void pollRedisAsStandby(boolean mayLeaderBeDown) {
-        RedisNodeSet cluster = mayLeaderBeDown && settings.clusterNodeSet().isPresent()
+        RedisNodeSet cluster = mayLeaderBeDown && settings.clusterNodeSetSpec().isPresent()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(settings.operatorNamespace())
                         .withName(PodContract.CLUSTER_NODE_SET)
@@ -322,7 +322,7 @@ final class ReconcileLoops implements AutoCloseable {
                 : null;
         Optional.ofNullable(cluster)
                 .filter(ReconcileLoops::isManagedAndBootstrapped)
-                .ifPresentOrElse(nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyWatch);
+                .ifPresentOrElse(nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyQuarantineWatch);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
@@ -399,7 +399,7 @@ final class ReconcileLoops implements AutoCloseable {
         lockController.stop();
         nodeSetController.stop();
         sdkOperator.stop(); // Waits for the running reconciliations.
-        nodeSetReconciler.stopStandbyWatch();
+        nodeSetReconciler.stopStandbyQuarantineWatch();
         sharedSets.close();
         namespaceNodeSets.stop();
         // The client stays open, because the background monitoring of quarantined Redis nodes may outlive these loops

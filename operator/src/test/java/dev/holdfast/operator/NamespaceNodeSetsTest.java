@@ -162,7 +162,7 @@ class NamespaceNodeSetsTest {
     void allNamespacesLockOnSharedNodes() throws Exception {
         Ready answer = provide(shop);
         assertThat(answer.hasQuorum()).isTrue();
-        assertThat(answer.summary()).isEqualTo("3 of 3 Redis nodes vote");
+        assertThat(answer.quorumSummary()).isEqualTo("3 of 3 Redis nodes vote");
         assertThat(provide(shop)).isEqualTo(answer);
         assertThat(provide(bank).nodes().uid()).isNotEqualTo(answer.nodes().uid());
 
@@ -383,7 +383,7 @@ class NamespaceNodeSetsTest {
 
         operator.awaitNodeSet("cluster", "AllNodesVoting", "SomeDoNotVote");
         operator.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
-        assertThat(provide(shop).summary()).isEqualTo("3 of 3 Redis nodes vote");
+        assertThat(provide(shop).quorumSummary()).isEqualTo("3 of 3 Redis nodes vote");
     }
 
     /** The disruption budget counts pods that are Ready, so it keeps the other nodes while one has no vote. */
@@ -425,7 +425,7 @@ class NamespaceNodeSetsTest {
         reconcile();
 
         await().atMost(AWAIT_TIMEOUT)
-                .until(() -> provide(shop).summary(), summary -> summary.startsWith("0 of 3 Redis nodes vote"));
+                .until(() -> provide(shop).quorumSummary(), summary -> summary.startsWith("0 of 3 Redis nodes vote"));
         Callable<Boolean> allVote = () -> operator.nodeSetCondition("cluster", "AllNodesVoting")
                 .getReason()
                 .equals("AllVote");
@@ -442,7 +442,7 @@ class NamespaceNodeSetsTest {
         Ready answer = provide(shop);
 
         assertThat(answer.hasQuorum()).isTrue();
-        assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
+        assertThat(answer.quorumSummary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
         assertThat(loops.namespaceNodeSets.getOrCreateLogicalSet(bank.name()))
                 .isInstanceOfSatisfying(
@@ -612,7 +612,7 @@ class NamespaceNodeSetsTest {
         await().atMost(AWAIT_TIMEOUT).until(() -> !users().contains(shop.name()));
 
         assertThat(users()).contains(bank.name());
-        assertThat(provide(bank).summary()).isEqualTo("3 of 3 Redis nodes vote");
+        assertThat(provide(bank).quorumSummary()).isEqualTo("3 of 3 Redis nodes vote");
     }
 
     /** A pod that the operator cannot reach may still renew its lock there. */

@@ -48,17 +48,17 @@ record ClusterWideTenants(
     }
 
     @Override
-    public List<Node> mergeLogicalSetVotes(List<Node> seen, Set<String> ready) {
+    public List<Node> adjustNodeStatesForLogicalSets(List<Node> seen, Set<String> ready) {
         return namespaceNodeSets.refreshVotes(seen, ready);
     }
 
     @Override
-    public Set<String> logicalSetsMissingVotes() {
+    public Set<String> logicalSetUidsWithNonVotingNodes() {
         return namespaceNodeSets.setUidsWithNonVotingNodes();
     }
 
     @Override
-    public Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+    public Function<String, Optional<EarlyAdmission>> earlyQuarantineEndPolicies() {
         return namespaceNodeSets.earlyQuarantineEndPolicies();
     }
 
@@ -76,7 +76,7 @@ record ClusterWideTenants(
     }
 
     @Override
-    public String usageMessage() {
+    public String inUseMessage() {
         long count = locks.list(lock -> lock.getSpec().nodeSet() == null)
                 .map(lock -> lock.getMetadata().getNamespace())
                 .distinct()
@@ -85,7 +85,7 @@ record ClusterWideTenants(
     }
 
     @Override
-    public boolean hasNoPendingRemovals() {
+    public boolean isNamespaceCleanupComplete() {
         return namespaceNodeSets.isNamespaceCleanupComplete();
     }
 }

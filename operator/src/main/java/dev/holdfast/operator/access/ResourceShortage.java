@@ -65,6 +65,6 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
         return blocksAllNamespaces || blockedNamespaces.contains(namespace)
                 ? new NodeSetResolution.Ready(nodes.nodes(), false, condition.message())
                 : new NodeSetResolution.Ready(
-                        nodes.nodes(), nodes.hasQuorum(), nodes.summary() + "; " + condition.message());
+                        nodes.nodes(), nodes.hasQuorum(), nodes.quorumSummary() + "; " + condition.message());
     }
 }

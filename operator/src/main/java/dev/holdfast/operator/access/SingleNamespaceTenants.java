@@ -53,12 +53,12 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public List<Node> mergeLogicalSetVotes(List<Node> seen, Set<String> ready) {
+    public List<Node> adjustNodeStatesForLogicalSets(List<Node> seen, Set<String> ready) {
         return seen;
     }
 
     @Override
-    public Set<String> logicalSetsMissingVotes() {
+    public Set<String> logicalSetUidsWithNonVotingNodes() {
         return Set.of();
     }
 
@@ -68,7 +68,7 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public String usageMessage() {
+    public String inUseMessage() {
         List<String> names = locks.getSecondaryResources(set).stream()
                 .map(lock -> lock.getMetadata().getName())
                 .sorted()
@@ -85,7 +85,7 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public boolean hasNoPendingRemovals() {
+    public boolean isNamespaceCleanupComplete() {
         return true;
     }
 }

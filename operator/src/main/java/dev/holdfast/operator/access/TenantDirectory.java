@@ -47,7 +47,7 @@ public final class TenantDirectory implements Tenants.Directory {
                         secrets,
                         directoryContext.locks(),
                         namespaceNodeSets,
-                        () -> directoryContext.reconcile().accept(ResourceID.fromResource(set)))
+                        () -> directoryContext.requestReconcile().accept(ResourceID.fromResource(set)))
                 : new SingleNamespaceTenants(set, secrets, directoryContext.locks());
     }
 }

@@ -101,7 +101,7 @@ final class NodeSetSelector {
     }
 
     private String missingNodeSetMessage(String name) {
-        String otherwise = nodeSetSettings.clusterNodeSet().isPresent()
+        String otherwise = nodeSetSettings.clusterNodeSetSpec().isPresent()
                 ? ", or delete the lock and apply it again without nodeSet to use the cluster's Redis"
                 : "";
         return "no RedisNodeSet \"" + name + "\" in this namespace; apply one" + otherwise;

@@ -16,12 +16,12 @@ public record CapacityCondition(String reason, String message) {
     private static final String TYPE = "CapacitySufficient";
     private static final String REASON_SUFFICIENT = "Sufficient";
 
-    public static CapacityCondition forPodCount(int connected, int planned) {
-        return connected <= planned
-                ? new CapacityCondition(REASON_SUFFICIENT, "the Redis nodes support up to " + planned + " pods")
+    public static CapacityCondition forPodCount(int connectedPods, int configuredPods) {
+        return connectedPods <= configuredPods
+                ? new CapacityCondition(REASON_SUFFICIENT, "the Redis nodes support up to " + configuredPods + " pods")
                 : new CapacityCondition(
                         "TooManyPods",
-                        "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");
+                        "more than " + configuredPods + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
     /** Whether the set's status has this condition, which means that it was last reconciled as the cluster-wide node set. */

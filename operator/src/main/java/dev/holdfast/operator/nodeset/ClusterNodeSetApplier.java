@@ -71,7 +71,7 @@ final class ClusterNodeSetApplier {
     private final String specHash;
 
     /** The result of the last apply. Null until the API server has accepted or rejected this configuration. */
-    private volatile @Nullable ApplyResult applyResult;
+    private volatile @Nullable ApplyResult lastApplyResult;
 
     /**
      * The result of applying the configuration.
@@ -84,9 +84,9 @@ final class ClusterNodeSetApplier {
      * The result of a dry run of each changed field.
      *
      * @param acceptedSpec the spec with all changes that the API server accepts
-     * @param rejectedFields the API server's reason for each rejected field, by field name
+     * @param rejectionReasonsByField the API server's reason for each rejected field, by field name
      */
-    private record FieldValidation(Map<String, Object> acceptedSpec, SortedMap<String, String> rejectedFields) {}
+    private record FieldValidation(Map<String, Object> acceptedSpec, SortedMap<String, String> rejectionReasonsByField) {}
 
     /**
      * Prepares to apply one configuration.
@@ -113,7 +113,7 @@ final class ClusterNodeSetApplier {
      * this is the condition that the previous leader wrote.
      */
     Optional<ConfiguredCondition> condition(RedisNodeSet set) {
-        return Optional.ofNullable(applyResult)
+        return Optional.ofNullable(lastApplyResult)
                 .filter(known -> known.uid.equals(set.getMetadata().getUid()))
                 .map(ApplyResult::condition)
                 .or(() -> ConfiguredCondition.fromStatus(set));
@@ -126,13 +126,13 @@ final class ClusterNodeSetApplier {
      * @return whether the {@link #condition} has changed
      */
     boolean apply() {
-        ApplyResult before = applyResult;
+        ApplyResult before = lastApplyResult;
         try {
-            applyResult = applyTo(resource(null, spec, specHash).get());
+            lastApplyResult = applyTo(resource(null, spec, specHash).get());
         } catch (KubernetesClientException e) {
             log.warn("cannot apply the chart's clusterNodeSet; the operator tries again: " + reason(e));
         }
-        return !Objects.equals(before, applyResult);
+        return !Objects.equals(before, lastApplyResult);
     }
 
     /**
@@ -151,13 +151,13 @@ final class ClusterNodeSetApplier {
             refusal = rejectionReasonOrThrow(e);
         }
         FieldValidation fieldValidation = validateEachField(existing);
-        boolean isPartial = !fieldValidation.rejectedFields.isEmpty()
+        boolean isPartial = !fieldValidation.rejectionReasonsByField.isEmpty()
                 && (existing != null
-                        || Collections.disjoint(fieldValidation.rejectedFields.keySet(), IMMUTABLE_FIELDS));
-        String message = fieldValidation.rejectedFields.isEmpty()
+                        || Collections.disjoint(fieldValidation.rejectionReasonsByField.keySet(), IMMUTABLE_FIELDS));
+        String message = fieldValidation.rejectionReasonsByField.isEmpty()
                 ? "the API server refuses the chart's clusterNodeSet as a whole: " + refusal
-                : describeRejectedFields(fieldValidation.rejectedFields);
-        String partialHash = NodeUser.hash(specHash + fieldValidation.rejectedFields.keySet());
+                : describeRejectedFields(fieldValidation.rejectionReasonsByField);
+        String partialHash = NodeUser.hash(specHash + fieldValidation.rejectionReasonsByField.keySet());
         GenericKubernetesResource set = existing;
         if (isPartial
                 && (existing == null
@@ -181,9 +181,9 @@ final class ClusterNodeSetApplier {
     private FieldValidation validateEachField(@Nullable GenericKubernetesResource existing) {
         Map<String, Object> acceptedSpec =
                 new TreeMap<>(existing == null ? Map.of() : existing.<Map<String, Object>>get("spec"));
-        SortedMap<String, String> rejectedFields = new TreeMap<>();
+        SortedMap<String, String> rejectionReasonsByField = new TreeMap<>();
         if (dryRun(existing, acceptedSpec).isPresent()) {
-            return new FieldValidation(acceptedSpec, rejectedFields);
+            return new FieldValidation(acceptedSpec, rejectionReasonsByField);
         }
         // Include the stored fields, because removing a field from the chart's values is also a change.
         Set<String> fields = new TreeSet<>(acceptedSpec.keySet());
@@ -193,21 +193,21 @@ final class ClusterNodeSetApplier {
             changed.compute(field, (_, _) -> spec.get(field));
             Optional<String> refusal = changed.equals(acceptedSpec) ? Optional.empty() : dryRun(existing, changed);
             if (refusal.isPresent()) {
-                rejectedFields.put(field, refusal.get());
+                rejectionReasonsByField.put(field, refusal.get());
             } else {
                 acceptedSpec = changed;
             }
         }
-        return new FieldValidation(acceptedSpec, rejectedFields);
+        return new FieldValidation(acceptedSpec, rejectionReasonsByField);
     }
 
-    private static String describeRejectedFields(SortedMap<String, String> rejectedFields) {
-        String fields = rejectedFields.entrySet().stream()
+    private static String describeRejectedFields(SortedMap<String, String> rejectionReasonsByField) {
+        String fields = rejectionReasonsByField.entrySet().stream()
                 .map(field -> "clusterNodeSet." + field.getKey() + " (" + field.getValue() + ')')
                 .collect(Collectors.joining(", "));
         return "the API server refuses the chart's " + fields
                 + "; correct or revert the refused values with helm upgrade"
-                + (Collections.disjoint(rejectedFields.keySet(), IMMUTABLE_FIELDS)
+                + (Collections.disjoint(rejectionReasonsByField.keySet(), IMMUTABLE_FIELDS)
                         ? ""
                         : ", or replace the cluster's Redis as docs/redis-nodes.md describes");
     }
@@ -223,8 +223,8 @@ final class ClusterNodeSetApplier {
     }
 
     private GenericKubernetesResource write(
-            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String applied) {
-        return resource(existing, fields, applied).forceConflicts().serverSideApply();
+            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String appliedHash) {
+        return resource(existing, fields, appliedHash).forceConflicts().serverSideApply();
     }
 
     /**
@@ -234,7 +234,7 @@ final class ClusterNodeSetApplier {
      *     if the set has been deleted, instead of recreating it with the old values
      */
     private Resource<GenericKubernetesResource> resource(
-            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String applied) {
+            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String appliedHash) {
         return client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
                 .inNamespace(namespace)
                 .resource(new GenericKubernetesResourceBuilder()
@@ -245,7 +245,7 @@ final class ClusterNodeSetApplier {
                         .withNamespace(namespace)
                         .withUid(
                                 existing == null ? null : existing.getMetadata().getUid())
-                        .addToAnnotations(APPLIED_HASH_ANNOTATION, applied)
+                        .addToAnnotations(APPLIED_HASH_ANNOTATION, appliedHash)
                         .endMetadata()
                         .addToAdditionalProperties("spec", fields)
                         .build());

@@ -66,10 +66,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final NodeSetReconciliation.Dependencies dependencies;
     private final Function<Tenants.DirectoryContext, Tenants.Directory> tenantDirectoryFactory;
     private final EventRecorder events;
-    private final BooleanSupplier hasCurrentCaches;
+    private final BooleanSupplier areCachesCurrent;
 
     /** Applies the cluster-wide node set's configuration. Empty if the Helm chart disables that set. */
-    private final Optional<ClusterNodeSetApplier> clusterNodeSet;
+    private final Optional<ClusterNodeSetApplier> clusterNodeSetApplier;
 
     /** Triggers reconciliations for changes that produce no Kubernetes event, such as another cluster's report. */
     private final SimpleInboundEventSource<RedisNodeSet> reconcileTrigger =
@@ -81,14 +81,14 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /**
      * The cached credentials of an external node set.
      *
-     * @param version the set's UID and generation. The credentials are used only for this version, because another spec
+     * @param setUidAndGeneration the set's UID and generation. The credentials are used only for this version, because another spec
      *     may name servers that must not receive the password
      */
-    private record CachedCredentials(String version, NodeClient.Credentials credentials) {}
+    private record CachedCredentials(String setUidAndGeneration, NodeClient.Credentials credentials) {}
 
-    private final ResourceCounter<RedisNodeSet> colocatedMajoritySets =
+    private final ResourceCounter<RedisNodeSet> colocatedMajoritySetCounter =
             new ResourceCounter<>(SpreadCondition::reportsColocatedMajority);
-    private final ResourceCounter<RedisNodeSet> capacityExhaustedSets =
+    private final ResourceCounter<RedisNodeSet> capacityExhaustedSetCounter =
             new ResourceCounter<>(CapacityCondition::isExhaustedIn);
 
     /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
@@ -109,12 +109,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             SharedSets sharedSets,
             Function<Tenants.DirectoryContext, Tenants.Directory> tenantDirectoryFactory,
             Clock wallClock,
-            BooleanSupplier hasCurrentCaches,
+            BooleanSupplier areCachesCurrent,
             NodeSetSettings settings) {
-        this.hasCurrentCaches = hasCurrentCaches;
+        this.areCachesCurrent = areCachesCurrent;
         this.tenantDirectoryFactory = tenantDirectoryFactory;
         this.events = new EventRecorder(client, wallClock);
-        this.clusterNodeSet = settings.clusterNodeSet()
+        this.clusterNodeSetApplier = settings.clusterNodeSetSpec()
                 .map(spec -> new ClusterNodeSetApplier(client, events, settings.operatorNamespace(), spec));
         NodeDependentResources objects = new NodeDependentResources(client);
         NodeReplacement replacement = new NodeReplacement(client, events);
@@ -135,12 +135,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     private RedisNodeSetStatus bootstrapInProgressStatus(RedisNodeSet set) {
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.inProgress(), List.of());
-        status.configured = configuredCondition(set);
+        status.configuredCondition = configuredCondition(set);
         return status.build(dependencies.wallClock());
     }
 
     private Optional<ConfiguredCondition> configuredCondition(RedisNodeSet set) {
-        return clusterNodeSet
+        return clusterNodeSetApplier
                 .filter(_ -> dependencies.settings().isClusterNodeSet(set))
                 .flatMap(it -> it.condition(set));
     }
@@ -150,7 +150,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * periodically. Blocks on the API server.
      */
     public void applyClusterNodeSet() {
-        if (clusterNodeSet.isPresent() && clusterNodeSet.get().apply()) {
+        if (clusterNodeSetApplier.isPresent() && clusterNodeSetApplier.get().apply()) {
             reconcileTrigger.propagateEvent(new ResourceID(
                     PodContract.CLUSTER_NODE_SET, dependencies.settings().operatorNamespace()));
         }
@@ -182,20 +182,20 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         Objects.requireNonNull(secretStore)
                 .readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName())
                 .filter(NodeFiles::hasRequiredKeys)
-                .ifPresent(secret -> dependencies.standbyWatch().watch(cluster, secret));
+                .ifPresent(secret -> dependencies.standbyQuarantineWatch().watch(cluster, secret));
     }
 
     /** Pauses the standby's quarantine monitoring, because another replica is the leader. */
-    public void pauseStandbyWatch() {
-        dependencies.standbyWatch().pause();
+    public void pauseStandbyQuarantineWatch() {
+        dependencies.standbyQuarantineWatch().pause();
     }
 
     /**
      * Stops the standby's quarantine monitoring permanently, because this reconciler is shutting down and will never
      * lead.
      */
-    public void stopStandbyWatch() {
-        dependencies.standbyWatch().stop();
+    public void stopStandbyQuarantineWatch() {
+        dependencies.standbyQuarantineWatch().stop();
     }
 
     public boolean isOpenShift() {
@@ -207,20 +207,20 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * standby.
      */
     public int countColocatedMajoritySets() {
-        return colocatedMajoritySets.count();
+        return colocatedMajoritySetCounter.count();
     }
 
     /** Returns the number of node sets that are out of memory or connections. Always 0 on a standby. */
     public int countCapacityExhaustedSets() {
-        return capacityExhaustedSets.count();
+        return capacityExhaustedSetCounter.count();
     }
 
     @Override
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
         // Connect the counters to the cache only now, because it cannot be read before it has started.
-        colocatedMajoritySets.setSource(context.getPrimaryCache()::list);
-        capacityExhaustedSets.setSource(context.getPrimaryCache()::list);
-        if (!hasCurrentCaches.getAsBoolean()) {
+        colocatedMajoritySetCounter.setSource(context.getPrimaryCache()::list);
+        capacityExhaustedSetCounter.setSource(context.getPrimaryCache()::list);
+        if (!areCachesCurrent.getAsBoolean()) {
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
         }
         externalCredentialsCache
@@ -253,7 +253,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 return read;
             } catch (IllegalStateException | KubernetesClientException e) {
                 return Optional.ofNullable(externalCredentialsCache.get(id))
-                        .filter(known -> known.version.equals(version))
+                        .filter(known -> known.setUidAndGeneration.equals(version))
                         .orElseThrow(() -> e)
                         .credentials;
             }

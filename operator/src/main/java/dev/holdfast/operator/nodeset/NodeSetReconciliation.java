@@ -70,7 +70,7 @@ import java.util.stream.Collectors;
 final class NodeSetReconciliation {
 
     private static final Duration HEALTHY_POLL_INTERVAL = Duration.ofSeconds(30);
-    private static final Duration COLOCATED_POLL_INTERVAL = Duration.ofSeconds(10);
+    private static final Duration POLL_INTERVAL_WHILE_PODS_COLOCATED = Duration.ofSeconds(10);
     private static final Duration DEGRADED_POLL_INTERVAL = Duration.ofSeconds(3);
     /**
      * The poll interval during the bootstrap, and while the cluster-wide node set has no quorum. No event signals that
@@ -86,11 +86,11 @@ final class NodeSetReconciliation {
             NodeClient nodeClient,
             NodeDependentResources dependentResources,
             NodeBootstrap bootstrap,
-            NodeReplacement replacement,
+            NodeReplacement nodeReplacement,
             NodeSpreader spreader,
             LocalNodes localNodes,
             SharedSets sharedSets,
-            StandbyQuarantineWatch standbyWatch,
+            StandbyQuarantineWatch standbyQuarantineWatch,
             Function<RedisNodeSet, Optional<ConfiguredCondition>> configuredCondition) {}
 
     private final Dependencies dependencies;
@@ -143,17 +143,17 @@ final class NodeSetReconciliation {
         List<Node> nodes =
                 found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
-        status.failureCauses = found.failureCauses();
-        boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
+        status.failureCausesByNode = found.failureCauses();
+        boolean areKeepForKeysCopied = copyKeepForKeysToRestartedNodes(nodes, files.credentials());
         if (tenants.spansAllNamespaces()) {
-            takeOverStandbyWatch(haveKeptKeys);
+            takeOverStandbyQuarantineTimers(areKeepForKeysCopied);
         }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
-        errors.runOrThrowIfTransient("Pod", () -> dependencies.replacement.syncReadinessGates(statefulSets, nodes));
+        errors.runOrThrowIfTransient("Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
-        status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
+        status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate, inspection);
         status.isRotatingPassword = tenants.isRotatingPassword(files);
-        status.capacity = bootstrap.isComplete() ? tenants.capacityCondition() : Optional.empty();
+        status.capacityCondition = bootstrap.isComplete() ? tenants.capacityCondition() : Optional.empty();
         return status;
     }
 
@@ -162,23 +162,23 @@ final class NodeSetReconciliation {
      * cluster's node.
      */
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
-        ExternalCredentialsSecret login = ExternalCredentialsSecret.of(set, secrets);
-        Credentials credentials = login.credentials();
-        Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, login, secrets, context, errors);
+        ExternalCredentialsSecret credentialsSecret = ExternalCredentialsSecret.of(set, secrets);
+        Credentials credentials = credentialsSecret.credentials();
+        Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, credentialsSecret, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
         InspectionResult found = dependencies.nodeClient.inspect(set, credentials);
-        List<Node> nodes = login.explainLoginFailures(found);
+        List<Node> nodes = credentialsSecret.explainLoginFailures(found);
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
-        status.failureCauses = found.failureCauses();
+        status.failureCausesByNode = found.failureCauses();
         if (!NodeSetNames.isDurable(set)) {
-            copyKeptKeys(nodes, credentials);
+            copyKeepForKeysToRestartedNodes(nodes, credentials);
         }
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
-        status.replacement = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
-        status.localNode = local.map(it -> LocalNodeCondition.of(it, nodes));
-        status.credentialsSecretError = login.validationError();
+        status.rollingUpdatePlan = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
+        status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
+        status.credentialsSecretError = credentialsSecret.validationError();
         return status;
     }
 
@@ -197,7 +197,7 @@ final class NodeSetReconciliation {
         NetworkPolicy policy = wanted.networkPolicy(
                 dependencies.settings.operatorNamespace(),
                 tenants.spansAllNamespaces(),
-                dependencies.settings.operatorCidrs());
+                dependencies.settings.operatorHostNetworkCidrs());
         errors.applyAndRecordFailure("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors()
@@ -224,7 +224,7 @@ final class NodeSetReconciliation {
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
         InspectionResult own = dependencies.nodeClient.inspect(set, files.credentials());
-        return new InspectionResult(tenants.mergeLogicalSetVotes(own.nodes(), ready), own.failureCauses());
+        return new InspectionResult(tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCauses());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
@@ -250,7 +250,7 @@ final class NodeSetReconciliation {
      * Copies the keys that stay locked after their release ({@code keepFor}) to Redis nodes that have restarted.
      * Returns whether all nodes have them.
      */
-    private boolean copyKeptKeys(List<Node> nodes, Credentials credentials) {
+    private boolean copyKeepForKeysToRestartedNodes(List<Node> nodes, Credentials credentials) {
         if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
             return nodes.size() == 1;
         }
@@ -266,15 +266,15 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeptKeys} has not
+     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeepForKeysToRestartedNodes} has not
      * succeeded on all nodes, the timers restart instead, which leaves time to retry the copy before the quarantine
      * ends.
      */
-    private void takeOverStandbyWatch(boolean haveKeptKeys) {
-        if (haveKeptKeys) {
-            dependencies.standbyWatch.handOver(tenants.earlyAdmissions());
+    private void takeOverStandbyQuarantineTimers(boolean areKeepForKeysCopied) {
+        if (areKeepForKeysCopied) {
+            dependencies.standbyQuarantineWatch.handOverToReconciler(tenants.earlyQuarantineEndPolicies());
         } else {
-            dependencies.standbyWatch.stop();
+            dependencies.standbyQuarantineWatch.stop();
         }
     }
 
@@ -283,12 +283,12 @@ final class NodeSetReconciliation {
      * and all namespaces on it are expected to have a quorum again, or empty if none is waiting.
      */
     private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
-        Set<String> uids = new HashSet<>(tenants.logicalSetsMissingVotes());
+        Set<String> uids = new HashSet<>(tenants.logicalSetUidsWithNonVotingNodes());
         if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
         }
         Map<String, Instant> expected =
-                dependencies.nodeClient.watchQuarantine(set, uids, tenants.earlyAdmissions(), credentials);
+                dependencies.nodeClient.watchQuarantine(set, uids, tenants.earlyQuarantineEndPolicies(), credentials);
         tenants.recordExpectedQuorumTimes(expected);
         return expected.values().stream().max(Comparator.naturalOrder());
     }
@@ -304,9 +304,9 @@ final class NodeSetReconciliation {
             NodeSetStatusBuilder status) {
         Optional<Instant> heldUntil = NodeCertificates.restartsBlockedUntil(
                 files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
-        ReplacementPlan plan = dependencies.replacement.replaceNextIfSafe(
+        ReplacementPlan plan = dependencies.nodeReplacement.replaceNextIfSafe(
                 set, statefulSets, status.nodes, heldUntil, inspection, errors);
-        status.replacement = status.bootstrap.isComplete() ? Optional.of(plan) : Optional.empty();
+        status.rollingUpdatePlan = status.bootstrapProgress.isComplete() ? Optional.of(plan) : Optional.empty();
         return plan.isComplete() && heldUntil.isEmpty();
     }
 
@@ -337,15 +337,15 @@ final class NodeSetReconciliation {
     }
 
     private void writeStatus(NodeSetStatusBuilder status) {
-        status.usageMessage = tenants.usageMessage();
+        status.inUseMessage = tenants.inUseMessage();
         status.applyErrorMessage = describeApplyErrors();
-        status.configured = dependencies.configuredCondition.apply(set);
-        status.agreement = dependencies.sharedSets.agreement(set);
+        status.configuredCondition = dependencies.configuredCondition.apply(set);
+        status.clusterAgreementCondition = dependencies.sharedSets.agreement(set);
         RedisNodeSetStatus wanted = status.build(dependencies.wallClock);
         if (wanted.equals(set.getStatus())) {
             return;
         }
-        if (status.bootstrap.isComplete()) {
+        if (status.bootstrapProgress.isComplete()) {
             StatusPatch.write(dependencies.client, set, wanted);
         } else {
             // Use optimistic locking, because another replica may have recorded bootstrap progress that is not in the
@@ -355,14 +355,14 @@ final class NodeSetReconciliation {
     }
 
     private Duration pollInterval(NodeSetStatusBuilder status) {
-        if (status.isHealthy() && tenants.hasNoPendingRemovals()) {
-            return status.spread
+        if (status.isHealthy() && tenants.isNamespaceCleanupComplete()) {
+            return status.spreadCondition
                             .filter(SpreadCondition::needsAnotherKubernetesNode)
                             .isPresent()
-                    ? COLOCATED_POLL_INTERVAL
+                    ? POLL_INTERVAL_WHILE_PODS_COLOCATED
                     : HEALTHY_POLL_INTERVAL;
         }
         boolean stopsAllLocks = tenants.spansAllNamespaces() && !status.hasQuorum();
-        return status.bootstrap.isComplete() && !stopsAllLocks ? DEGRADED_POLL_INTERVAL : STARTUP_POLL_INTERVAL;
+        return status.bootstrapProgress.isComplete() && !stopsAllLocks ? DEGRADED_POLL_INTERVAL : STARTUP_POLL_INTERVAL;
     }
 }

@@ -21,15 +21,15 @@ public sealed interface NodeSetResolution {
      * The Redis nodes that the lock's sidecars may use.
      *
      * @param hasQuorum whether a majority of the nodes votes
-     * @param summary a status message, such as {@code 3 of 3 Redis nodes vote}
+     * @param quorumSummary a status message, such as {@code 3 of 3 Redis nodes vote}
      */
-    record Ready(LockFile.Nodes nodes, boolean hasQuorum, String summary) implements NodeSetResolution {
+    record Ready(LockFile.Nodes nodes, boolean hasQuorum, String quorumSummary) implements NodeSetResolution {
 
         /**
          * Returns a copy whose summary says when a quorum is expected, if the lock is waiting for a quarantine to end.
          */
         public Ready withQuorumExpectedAt(@Nullable Instant at) {
-            return hasQuorum ? this : new Ready(nodes, false, summary + NodeSetStatusBuilder.quorumExpectedSuffix(at));
+            return hasQuorum ? this : new Ready(nodes, false, quorumSummary + NodeSetStatusBuilder.quorumExpectedSuffix(at));
         }
     }
 
@@ -70,25 +70,25 @@ public sealed interface NodeSetResolution {
      * Returns the result for a node set that is bootstrapped.
      *
      * @param uid the UID of the set itself, or of a logical set on its nodes
-     * @param functions whether sidecars call functions instead of sending scripts
-     * @param voting how many nodes vote
+     * @param usesRedisFunctions whether sidecars call functions instead of sending scripts
+     * @param votingNodeCount how many nodes vote
      */
-    static Ready ready(RedisNodeSet set, String uid, boolean functions, int voting) {
-        return ready(set, uid, functions, voting, Optional.empty());
+    static Ready ready(RedisNodeSet set, String uid, boolean usesRedisFunctions, int votingNodeCount) {
+        return ready(set, uid, usesRedisFunctions, votingNodeCount, Optional.empty());
     }
 
-    private static Ready ready(RedisNodeSet set, String uid, boolean functions, int voting, Optional<Sharing> sharing) {
+    private static Ready ready(RedisNodeSet set, String uid, boolean usesRedisFunctions, int votingNodeCount, Optional<Sharing> sharing) {
         LockFile.Nodes nodes = new LockFile.Nodes(
                 set.getMetadata().getName(),
                 uid,
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),
                 NodeSetNames.usesTls(set),
-                functions,
+                usesRedisFunctions,
                 NodeSetNames.addresses(set),
                 set.getSpec().external() != null,
                 sharing);
         int size = nodes.addresses().size();
-        return new Ready(nodes, voting > size / 2, voting + " of " + size + " Redis nodes vote");
+        return new Ready(nodes, votingNodeCount > size / 2, votingNodeCount + " of " + size + " Redis nodes vote");
     }
 }

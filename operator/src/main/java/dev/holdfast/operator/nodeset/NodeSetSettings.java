@@ -15,34 +15,34 @@ import java.util.stream.Stream;
  *
  * @param operatorNamespace the namespace of the operator and of the cluster-wide node set
  * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
- * @param clusterNodeSet the spec of the cluster-wide node set; empty if it is disabled
+ * @param clusterNodeSetSpec the spec of the cluster-wide node set; empty if it is disabled
  * @param clusterName this cluster's name in multi-cluster node sets; empty if it has none
  * @param trustsWallClocks whether the cluster-wide node set may rely on wall clocks to end a quarantine early after a
  *     majority of its Redis nodes has lost its data
  * @param sidecarImage the sidecar image that is injected into new pods
- * @param operatorCidrs the source addresses of an operator on the host's network; empty for one on the pod network
+ * @param operatorHostNetworkCidrs the source addresses of an operator on the host's network; empty for one on the pod network
  */
 public record NodeSetSettings(
         String operatorNamespace,
         Duration secretPropagationTimeout,
-        Optional<Map<String, Object>> clusterNodeSet,
+        Optional<Map<String, Object>> clusterNodeSetSpec,
         String clusterName,
         boolean trustsWallClocks,
         String sidecarImage,
-        List<String> operatorCidrs) {
+        List<String> operatorHostNetworkCidrs) {
 
     /** Creates the settings for an operator that does not use the host network. */
     public NodeSetSettings(
             String operatorNamespace,
             Duration secretPropagationTimeout,
-            Optional<Map<String, Object>> clusterNodeSet,
+            Optional<Map<String, Object>> clusterNodeSetSpec,
             String clusterName,
             boolean trustsWallClocks,
             String sidecarImage) {
         this(
                 operatorNamespace,
                 secretPropagationTimeout,
-                clusterNodeSet,
+                clusterNodeSetSpec,
                 clusterName,
                 trustsWallClocks,
                 sidecarImage,
@@ -54,7 +54,7 @@ public record NodeSetSettings(
      * enabled.
      */
     public Set<String> watchedNamespaces(Set<String> namespaces) {
-        return clusterNodeSet.isEmpty()
+        return clusterNodeSetSpec.isEmpty()
                 ? namespaces
                 : Stream.concat(namespaces.stream(), Stream.of(operatorNamespace))
                         .collect(Collectors.toSet());

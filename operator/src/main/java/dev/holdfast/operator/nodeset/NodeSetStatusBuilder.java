@@ -28,23 +28,23 @@ import org.jspecify.annotations.Nullable;
 final class NodeSetStatusBuilder {
 
     private final RedisNodeSet set;
-    final Progress bootstrap;
+    final Progress bootstrapProgress;
 
     /** The state of each Redis node. Empty before the bootstrap. */
     final List<Node> nodes;
 
     /** The classified reason why a Redis node does not vote, by node name. */
-    Map<String, FailureCause> failureCauses = Map.of();
+    Map<String, FailureCause> failureCausesByNode = Map.of();
 
     /**
      * The progress of the rolling update. Empty before the bootstrap, and if the operator runs none of the set's nodes.
      */
-    Optional<ReplacementPlan> replacement = Optional.empty();
+    Optional<ReplacementPlan> rollingUpdatePlan = Optional.empty();
 
     /**
      * The message of the {@code InUse} condition, which describes the locks that use the set. Empty if there are none.
      */
-    String usageMessage = "";
+    String inUseMessage = "";
 
     /** A message that lists the objects that the API server rejected. Empty if there are none. */
     String applyErrorMessage = "";
@@ -53,13 +53,13 @@ final class NodeSetStatusBuilder {
     boolean isRotatingPassword;
 
     /** The {@code CapacitySufficient} condition, which only the cluster-wide node set has. */
-    Optional<CapacityCondition> capacity = Optional.empty();
+    Optional<CapacityCondition> capacityCondition = Optional.empty();
 
     /** The {@code Configured} condition, which only the set that the Helm chart configures has. */
-    Optional<ConfiguredCondition> configured = Optional.empty();
+    Optional<ConfiguredCondition> configuredCondition = Optional.empty();
 
     /** The {@code NodesSpread} condition. Empty for external and single-node sets. */
-    Optional<SpreadCondition> spread = Optional.empty();
+    Optional<SpreadCondition> spreadCondition = Optional.empty();
 
     /** When a quorum is expected again. Empty unless locks are waiting for a quarantine to end. */
     Optional<Instant> quorumExpectedAt = Optional.empty();
@@ -68,23 +68,23 @@ final class NodeSetStatusBuilder {
     Optional<String> credentialsSecretError = Optional.empty();
 
     /** The {@code LocalNodeReady} condition. Empty unless this cluster runs one of the set's external nodes. */
-    Optional<LocalNodeCondition> localNode = Optional.empty();
+    Optional<LocalNodeCondition> localNodeCondition = Optional.empty();
 
     /** The {@code ClustersAgree} condition. Empty unless this cluster shares the set with others. */
-    Optional<ClusterAgreement> agreement = Optional.empty();
+    Optional<ClusterAgreement> clusterAgreementCondition = Optional.empty();
 
-    NodeSetStatusBuilder(RedisNodeSet set, Progress bootstrap, List<Node> nodes) {
+    NodeSetStatusBuilder(RedisNodeSet set, Progress bootstrapProgress, List<Node> nodes) {
         this.set = set;
-        this.bootstrap = bootstrap;
+        this.bootstrapProgress = bootstrapProgress;
         this.nodes = nodes;
     }
 
     boolean isHealthy() {
-        return allVote() && replacement.map(ReplacementPlan::isComplete).orElse(true) && !isRotatingPassword;
+        return areAllNodesVoting() && rollingUpdatePlan.map(ReplacementPlan::isComplete).orElse(true) && !isRotatingPassword;
     }
 
     boolean hasQuorum() {
-        return votingCount() > nodeCount() / 2;
+        return votingNodeCount() > nodeCount() / 2;
     }
 
     /** Returns a message suffix that says when a quorum is expected, or an empty string if {@code quorumAt} is null. */
@@ -94,11 +94,11 @@ final class NodeSetStatusBuilder {
                 : "; a quorum is expected after the quarantine, at " + quorumAt.truncatedTo(ChronoUnit.SECONDS);
     }
 
-    private boolean allVote() {
-        return votingCount() == nodeCount();
+    private boolean areAllNodesVoting() {
+        return votingNodeCount() == nodeCount();
     }
 
-    private int votingCount() {
+    private int votingNodeCount() {
         return (int) nodes.stream().filter(node -> node.state() == State.Voting).count();
     }
 
@@ -111,14 +111,14 @@ final class NodeSetStatusBuilder {
         boolean isQuorate = hasQuorum();
         Instant expectedAt = quorumExpectedAt.filter(_ -> !isQuorate).orElse(null);
         NonVotingNodes missing = NonVotingNodes.among(nodes);
-        String votes = votingCount() + " of " + nodeCount() + " Redis nodes vote, " + quorum + " needed"
+        String votes = votingNodeCount() + " of " + nodeCount() + " Redis nodes vote, " + quorum + " needed"
                 + missing.messageSuffix() + quorumExpectedSuffix(expectedAt);
-        String strength = allVote() ? "AllVote" : "SomeDoNotVote";
+        String strength = areAllNodesVoting() ? "AllVote" : "SomeDoNotVote";
         List<Condition> before =
                 set.getStatus() == null ? List.of() : set.getStatus().conditions();
-        String reason = bootstrap.isComplete() ? "NoQuorum" : bootstrap.reason();
+        String reason = bootstrapProgress.isComplete() ? "NoQuorum" : bootstrapProgress.reason();
         Conditions conditions = new Conditions(before, set.getMetadata().getGeneration(), wallClock);
-        agreement
+        clusterAgreementCondition
                 .filter(ClusterAgreement::excludesThisCluster)
                 .ifPresentOrElse(
                         refusal -> conditions.set("Ready", false, refusal.reason(), refusal.message()),
@@ -128,40 +128,40 @@ final class NodeSetStatusBuilder {
                                 isQuorate ? "Ready" : reason,
                                 appendSecretError(isQuorate ? votes : notReadyMessage(votes))));
         conditions
-                .set(Progress.CONDITION_TYPE, bootstrap.isComplete(), bootstrap.reason(), bootstrap.message())
+                .set(Progress.CONDITION_TYPE, bootstrapProgress.isComplete(), bootstrapProgress.reason(), bootstrapProgress.message())
                 .set(
                         Progress.LEGACY_CONDITION_TYPE,
-                        bootstrap.isComplete(),
-                        bootstrap.legacyReason(),
-                        bootstrap.message())
+                        bootstrapProgress.isComplete(),
+                        bootstrapProgress.legacyReason(),
+                        bootstrapProgress.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
                 .set(
                         "AllNodesVoting",
-                        allVote(),
-                        missing.misconfigurationReason(failureCauses).orElse(strength),
+                        areAllNodesVoting(),
+                        missing.misconfigurationReason(failureCausesByNode).orElse(strength),
                         votes)
                 // FullStrength is the former name of AllNodesVoting. It is still written because users' scripts wait
                 // for it, and it keeps its two original reasons.
-                .set("FullStrength", allVote(), strength, votes);
+                .set("FullStrength", areAllNodesVoting(), strength, votes);
         if (applyErrorMessage.isEmpty()) {
-            replacement.ifPresent(it -> setUpToDateCondition(it, conditions));
+            rollingUpdatePlan.ifPresent(it -> setUpToDateCondition(it, conditions));
         } else {
             conditions.set("UpToDate", false, "ObjectRefused", applyErrorMessage);
         }
-        spread.ifPresent(it -> it.addTo(conditions));
-        localNode.ifPresent(it -> it.addTo(conditions));
-        agreement.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
+        spreadCondition.ifPresent(it -> it.addTo(conditions));
+        localNodeCondition.ifPresent(it -> it.addTo(conditions));
+        clusterAgreementCondition.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
-                !usageMessage.isEmpty(),
-                usageMessage.isEmpty() ? "NoLock" : "Locks",
-                usageMessage.isEmpty() ? "no lock uses it" : usageMessage);
-        capacity.ifPresent(it -> it.addTo(conditions));
-        configured.ifPresent(it -> it.addTo(conditions));
+                !inUseMessage.isEmpty(),
+                inUseMessage.isEmpty() ? "NoLock" : "Locks",
+                inUseMessage.isEmpty() ? "no lock uses it" : inUseMessage);
+        capacityCondition.ifPresent(it -> it.addTo(conditions));
+        configuredCondition.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
                 conditions.list(),
                 nodes,
-                votingCount(),
+                votingNodeCount(),
                 quorum,
                 set.getMetadata().getGeneration(),
                 expectedAt == null
@@ -170,11 +170,11 @@ final class NodeSetStatusBuilder {
     }
 
     private String notReadyMessage(String votes) {
-        String cause = agreement
+        String cause = clusterAgreementCondition
                 .filter(it -> !it.isAgreed())
                 .map(it -> "a new set starts when every cluster reaches every Redis node; " + it.message() + "; ")
                 .orElse("");
-        return bootstrap.isComplete() ? cause + votes : bootstrap.message();
+        return bootstrapProgress.isComplete() ? cause + votes : bootstrapProgress.message();
     }
 
     /**

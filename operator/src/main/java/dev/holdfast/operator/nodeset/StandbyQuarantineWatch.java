@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class StandbyQuarantineWatch {
 
     private final NodeClient nodeClient;
-    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> leaderAdmissionPolicies =
+    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> earlyEndPoliciesOnceLeader =
             new CompletableFuture<>();
     private @Nullable WatchedSet watchedSet;
     private boolean isStopped;
@@ -60,7 +60,7 @@ final class StandbyQuarantineWatch {
         synchronized (this) {
             if (!isStopped) {
                 watchedSet = new WatchedSet(set, credentials);
-                nodeClient.watchQuarantine(set, withoutVote, uid -> Optional.of(deferUntilLeader(uid)), credentials);
+                nodeClient.watchQuarantine(set, withoutVote, uid -> Optional.of(policyDeferredUntilLeader(uid)), credentials);
             }
         }
     }
@@ -69,9 +69,9 @@ final class StandbyQuarantineWatch {
      * Returns a policy for ending a quarantine early. It postpones each decision until this replica has become the
      * leader, and then delegates to the leader's policy.
      */
-    private EarlyAdmission deferUntilLeader(String uid) {
+    private EarlyAdmission policyDeferredUntilLeader(String uid) {
         CompletableFuture<EarlyAdmission> early =
-                leaderAdmissionPolicies.thenApply(all -> all.apply(uid).orElseThrow());
+                earlyEndPoliciesOnceLeader.thenApply(all -> all.apply(uid).orElseThrow());
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
@@ -89,10 +89,10 @@ final class StandbyQuarantineWatch {
      * Hands the running quarantine timers over to the reconciler once this replica is the leader. The time that has
      * already elapsed counts, so a quarantine may end immediately.
      */
-    synchronized void handOver(Function<String, Optional<EarlyAdmission>> early) {
+    synchronized void handOverToReconciler(Function<String, Optional<EarlyAdmission>> early) {
         isStopped = true;
         watchedSet = null;
-        leaderAdmissionPolicies.complete(early);
+        earlyEndPoliciesOnceLeader.complete(early);
     }
 
     /** Stops monitoring and discards the elapsed quarantine time, unless it has been handed over. */

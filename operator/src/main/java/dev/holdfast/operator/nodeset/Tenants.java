@@ -48,15 +48,15 @@ public interface Tenants {
      * @param nodeStates the state of the nodes on the set itself
      * @param ready the nodes whose pods are Ready
      */
-    List<Node> mergeLogicalSetVotes(List<Node> nodeStates, Set<String> ready);
+    List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> ready);
 
     /**
      * Returns the UIDs of the namespaces' logical node sets whose quorum excludes at least one reachable Redis node.
      */
-    Set<String> logicalSetsMissingVotes();
+    Set<String> logicalSetUidsWithNonVotingNodes();
 
     /** Returns the policies that may end a quarantine early, by the UID of a logical set or of the set itself. */
-    default Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
+    default Function<String, Optional<EarlyAdmission>> earlyQuarantineEndPolicies() {
         return _ -> Optional.empty();
     }
 
@@ -70,13 +70,13 @@ public interface Tenants {
     Optional<CapacityCondition> capacityCondition();
 
     /** Returns a status message that describes the locks that use the set, or an empty string if there are none. */
-    String usageMessage();
+    String inUseMessage();
 
     /**
      * Returns false while the Redis user and keys of a deleted namespace are still to be removed. No event signals the
      * progress of that, so the reconciler polls more often meanwhile.
      */
-    boolean hasNoPendingRemovals();
+    boolean isNamespaceCleanupComplete();
 
     /** Looks up the namespaces that may use a node set. Thread-safe. */
     interface Directory {
@@ -94,5 +94,5 @@ public interface Tenants {
             InformerEventSource<DistributedLock, RedisNodeSet> locks,
             SecretStore secrets,
             EventRecorder events,
-            Consumer<ResourceID> reconcile) {}
+            Consumer<ResourceID> requestReconcile) {}
 }

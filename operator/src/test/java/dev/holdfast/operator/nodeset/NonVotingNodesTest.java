@@ -71,7 +71,7 @@ class NonVotingNodesTest {
                 new Node("1", "b:6379", State.Unreachable, "no answer in time"),
                 new Node("2", "c:6379", State.Quarantined, "any words"));
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.succeeded(), seen);
-        status.failureCauses = Map.of("1", FailureCause.TIMEOUT, "2", cause);
+        status.failureCausesByNode = Map.of("1", FailureCause.TIMEOUT, "2", cause);
 
         assertThat(status.build(Clock.systemUTC()).conditions())
                 .extracting(Condition::getType, Condition::getReason)
