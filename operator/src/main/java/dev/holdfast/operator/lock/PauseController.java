@@ -292,7 +292,7 @@ final class PauseController {
             LockHolders pods,
             Optional<SharedLock> sharedLock) {
         boolean mayHaveStrayMarker = sharedLock
-                .map(SharedLock::hasStrayPauseMarker)
+                .map(SharedLock::hasOwnOrOrphanedPauseMarker)
                 .orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker)
                 || set.isEmpty()

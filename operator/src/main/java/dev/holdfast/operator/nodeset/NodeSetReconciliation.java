@@ -164,7 +164,7 @@ final class NodeSetReconciliation {
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
         ExternalCredentialsSecret credentialsSecret = ExternalCredentialsSecret.of(set, secrets);
         Credentials credentials = credentialsSecret.credentials();
-        Optional<LocalNodes.AppliedNode> local = dependencies.localNodes.apply(set, credentialsSecret, secrets, context, errors);
+        Optional<LocalNodes.LocalNodeSnapshot> local = dependencies.localNodes.apply(set, credentialsSecret, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
         InspectionResult found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = credentialsSecret.explainLoginFailures(found);

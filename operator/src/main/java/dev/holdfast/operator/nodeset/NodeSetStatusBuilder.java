@@ -150,7 +150,7 @@ final class NodeSetStatusBuilder {
         }
         spreadCondition.ifPresent(it -> it.addTo(conditions));
         localNodeCondition.ifPresent(it -> it.addTo(conditions));
-        clusterAgreementCondition.ifPresent(it -> conditions.set("ClustersAgree", it.isAgreed(), it.reason(), it.message()));
+        clusterAgreementCondition.ifPresent(it -> conditions.set("ClustersAgree", it.doClustersAgree(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
                 !inUseMessage.isEmpty(),
@@ -171,7 +171,7 @@ final class NodeSetStatusBuilder {
 
     private String notReadyMessage(String votes) {
         String cause = clusterAgreementCondition
-                .filter(it -> !it.isAgreed())
+                .filter(it -> !it.doClustersAgree())
                 .map(it -> "a new set starts when every cluster reaches every Redis node; " + it.message() + "; ")
                 .orElse("");
         return bootstrapProgress.isComplete() ? cause + votes : bootstrapProgress.message();

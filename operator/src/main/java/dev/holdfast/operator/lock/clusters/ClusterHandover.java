@@ -154,7 +154,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         }
         Stream<MoveRequest> others = sharedLock.sharing().others().stream()
                 .map(cluster ->
-                        ClusterLockReport.parse(sharedLock.notesByCluster().getOrDefault(cluster, "")))
+                        ClusterLockReport.parse(sharedLock.lockNotesByOtherCluster().getOrDefault(cluster, "")))
                 .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet
                         ? onSharedSet.handoverRequest().stream()
                         : Stream.empty());

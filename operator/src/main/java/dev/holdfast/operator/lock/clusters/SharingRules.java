@@ -144,7 +144,7 @@ public final class SharingRules {
         boolean isFirst = isFirstConfigurationFor(nodes, configuration);
         return checkSpecIsShareable(lock)
                 .or(() -> sharedLock
-                        .flatMap(SharedLock::exclusionReason)
+                        .flatMap(SharedLock::localClusterExclusionReason)
                         .map(it -> new Waiting(it.reason(), it.message())))
                 .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
                 .<NodeSetResolution>map(refusal -> refusal)
@@ -186,13 +186,13 @@ public final class SharingRules {
      */
     private static Optional<Waiting> checkOtherClusterReports(Ready ready, Optional<SharedLock> sharedLock) {
         String set = NodeSetNames.displayName(ready.nodes().name());
-        if (sharedLock.filter(SharedLock::isNotePublished).isEmpty()) {
+        if (sharedLock.filter(SharedLock::isPublishedToOtherClusters).isEmpty()) {
             return Optional.of(new Waiting(
                     "NodeSetStarting", "the operator has not reached a quorum of " + set + " yet; see its status"));
         }
         Sharing sharing = sharedLock.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
-            String note = sharedLock.orElseThrow().notesByCluster().get(cluster);
+            String note = sharedLock.orElseThrow().lockNotesByOtherCluster().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.hasQuorum()) {

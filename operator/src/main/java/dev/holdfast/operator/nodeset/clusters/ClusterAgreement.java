@@ -24,7 +24,7 @@ public record ClusterAgreement(String reason, String message) {
      * Annotation on a shared node set that lets this cluster take over the name of a former cluster. Its value is the
      * identity of that cluster.
      */
-    static final String REPLACES_ANNOTATION = "holdfast.dev/replaces-cluster";
+    static final String REPLACES_CLUSTER_ANNOTATION = "holdfast.dev/replaces-cluster";
 
     /**
      * The age up to which another cluster's status report in Redis counts as current. Operators write one every few
@@ -33,9 +33,9 @@ public record ClusterAgreement(String reason, String message) {
     static final Duration MAX_REPORT_AGE = Duration.ofMinutes(1);
 
     private static final String REASON_SAME_SERVERS = "SameServers";
-    private static final String REASON_NAME_MISSING = "ClusterNameMissing";
-    private static final String REASON_NAME_TAKEN = "ClusterNameTaken";
-    private static final String REASON_NOT_REACHED = "NotReached";
+    private static final String REASON_CLUSTER_NAME_MISSING = "ClusterNameMissing";
+    private static final String REASON_CLUSTER_NAME_TAKEN = "ClusterNameTaken";
+    private static final String REASON_NODE_NOT_REACHED = "NotReached";
     private static final String REASON_SERVER_MISMATCH = "OtherServer";
     private static final String REASON_MAX_LEASE_MISMATCH = "OtherMaxLease";
 
@@ -44,15 +44,15 @@ public record ClusterAgreement(String reason, String message) {
      * temporary.
      */
     private static final List<String> REASON_PRECEDENCE =
-            List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NOT_REACHED);
+            List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NODE_NOT_REACHED);
 
     /**
      * How much older than a cluster's report the Redis server IDs in it may be. An operator reports the IDs that it saw
      * in its previous polling round.
      */
-    private static final Duration MAX_REPORT_LAG = Duration.ofSeconds(10);
+    private static final Duration MAX_REPORTED_SERVER_ID_LAG = Duration.ofSeconds(10);
 
-    public boolean isAgreed() {
+    public boolean doClustersAgree() {
         return reason.equals(REASON_SAME_SERVERS);
     }
 
@@ -61,7 +61,7 @@ public record ClusterAgreement(String reason, String message) {
      * taken.
      */
     public boolean excludesThisCluster() {
-        return reason.equals(REASON_NAME_MISSING) || reason.equals(REASON_NAME_TAKEN);
+        return reason.equals(REASON_CLUSTER_NAME_MISSING) || reason.equals(REASON_CLUSTER_NAME_TAKEN);
     }
 
     /**
@@ -72,7 +72,7 @@ public record ClusterAgreement(String reason, String message) {
         String listed = "external.clusters of RedisNodeSet \""
                 + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.sharingClusterNames(set)) + ')';
         return new ClusterAgreement(
-                REASON_NAME_MISSING,
+                REASON_CLUSTER_NAME_MISSING,
                 cluster.isEmpty()
                         ? "this cluster has no name; set clusterName of the chart to its name in " + listed
                         : "this cluster's name " + cluster + " is not in " + listed
@@ -83,7 +83,7 @@ public record ClusterAgreement(String reason, String message) {
      * Returns a {@code NotReached} condition, for Redis nodes that this or another cluster has not been able to read.
      */
     static ClusterAgreement nodesNotRead(String why) {
-        return new ClusterAgreement(REASON_NOT_REACHED, why);
+        return new ClusterAgreement(REASON_NODE_NOT_REACHED, why);
     }
 
     static ClusterAgreement of(RedisNodeSet set, Sharing sharing, Reading reading) {
@@ -108,11 +108,11 @@ public record ClusterAgreement(String reason, String message) {
     private static ClusterAgreement clusterNameTaken(RedisNodeSet set, String cluster, String identity) {
         NodeSetNames names = NodeSetNames.of(set);
         return new ClusterAgreement(
-                REASON_NAME_TAKEN,
+                REASON_CLUSTER_NAME_TAKEN,
                 "another cluster uses these Redis nodes under the name " + cluster
                         + "; if this cluster is a copy, give it other"
                         + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
-                        + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_ANNOTATION + '='
+                        + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_CLUSTER_ANNOTATION + '='
                         + identity);
     }
 
@@ -158,7 +158,7 @@ public record ClusterAgreement(String reason, String message) {
         }
         return localView
                 .filter(server -> !server.id().equals(reportedServerId))
-                .map(server -> server.uptime().compareTo(report.age().plus(MAX_REPORT_LAG)) < 0
+                .map(server -> server.uptime().compareTo(report.age().plus(MAX_REPORTED_SERVER_ID_LAG)) < 0
                         ? notReached(cluster, address) // The server may have restarted since the report.
                         : new ClusterAgreement(
                                 REASON_SERVER_MISMATCH,

@@ -28,15 +28,15 @@ import java.util.Optional;
  * @param name the name of the node, which is also the name of this cluster
  * @param nodeIndex the index of the node in its set
  */
-record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) {
+record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode nodeSpec) {
 
     /** Returns the Redis node that this cluster's operator runs for the set, or empty if it runs none. */
     static Optional<LocalNode> of(RedisNodeSet set, String cluster) {
         Map<String, NamedNode> nodes = NodeSetNames.externalNodesByName(set);
         return Optional.ofNullable(nodes.get(cluster))
                 .filter(NamedNode::run)
-                .map(entry ->
-                        new LocalNode(set, cluster, List.copyOf(nodes.keySet()).indexOf(cluster), entry));
+                .map(nodeSpec ->
+                        new LocalNode(set, cluster, List.copyOf(nodes.keySet()).indexOf(cluster), nodeSpec));
     }
 
     NodeSetNames names() {
@@ -49,7 +49,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     }
 
     Endpoint endpoint() {
-        return Endpoint.parse(entry.address());
+        return Endpoint.parse(nodeSpec.address());
     }
 
     /** Returns the spec of an equivalent managed node set that contains only this node. */
@@ -78,11 +78,11 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
     Service service() {
         Service service = resources("").service(nodeIndex);
         // Use a mutable copy, because the operator SDK modifies this map when it compares the Service.
-        service.getMetadata().setAnnotations(new HashMap<>(entry.serviceAnnotations()));
+        service.getMetadata().setAnnotations(new HashMap<>(nodeSpec.serviceAnnotations()));
         service.getSpec().setClusterIP(null);
-        service.getSpec().setType(entry.serviceType().name());
+        service.getSpec().setType(nodeSpec.serviceType().name());
         ServicePort port = service.getSpec().getPorts().getFirst();
-        if (entry.serviceType() == ServiceType.NodePort) {
+        if (nodeSpec.serviceType() == ServiceType.NodePort) {
             port.setNodePort(endpoint().port());
         } else {
             port.setPort(endpoint().port());
@@ -108,13 +108,13 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode entry) 
      * Builds the node's StatefulSet.
      *
      * @param fingerprint the hash of the node's files, from {@link LocalNodeFiles#write}
-     * @param assignsUsers see {@link NodeSetResources#statefulSets}
+     * @param platformAssignsUserIds see {@link NodeSetResources#statefulSets}
      * @param existing the existing StatefulSet, if there is one
      */
-    StatefulSet statefulSet(String fingerprint, boolean assignsUsers, Collection<StatefulSet> existing) {
+    StatefulSet statefulSet(String fingerprint, boolean platformAssignsUserIds, Collection<StatefulSet> existing) {
         // This cluster runs only one node, so there is nothing to spread. With a fixed rule, changing scheduling.spread
         // does not restart the pod.
-        return resources(fingerprint).statefulSet(nodeIndex, assignsUsers, existing, SpreadRule.SKEW_PREFERRED);
+        return resources(fingerprint).statefulSet(nodeIndex, platformAssignsUserIds, existing, SpreadRule.SKEW_PREFERRED);
     }
 
     private NodeSetResources resources(String fingerprint) {

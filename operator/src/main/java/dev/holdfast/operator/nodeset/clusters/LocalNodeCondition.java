@@ -11,16 +11,16 @@ public record LocalNodeCondition(String reason, String message) {
 
     private static final String REASON_REACHABLE = "NodeAnswers";
 
-    public static LocalNodeCondition of(LocalNodes.AppliedNode appliedNode, List<Node> nodeStates) {
-        LocalNode node = appliedNode.node();
-        if (appliedNode.credentialsError().isPresent()) {
+    public static LocalNodeCondition of(LocalNodes.LocalNodeSnapshot localNodeSnapshot, List<Node> nodeStates) {
+        LocalNode node = localNodeSnapshot.node();
+        if (localNodeSnapshot.credentialsError().isPresent()) {
             return new LocalNodeCondition(
                     "CredentialsUnusable",
                     "the operator cannot start or change Redis node " + node.name() + ": "
-                            + appliedNode.credentialsError().get());
+                            + localNodeSnapshot.credentialsError().get());
         }
         String pod = NodeSetNames.podName(node.objectName());
-        String address = node.entry().address();
+        String address = node.nodeSpec().address();
         return nodeStates.get(node.nodeIndex()).state() == State.Unreachable
                 ? new LocalNodeCondition(
                         "NodeSilent",

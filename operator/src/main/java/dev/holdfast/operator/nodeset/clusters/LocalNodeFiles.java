@@ -61,14 +61,14 @@ final class LocalNodeFiles {
         }
     }
 
-    static LocalNodeFiles of(LocalNode node, ExternalCredentialsSecret login, Instant now)
+    static LocalNodeFiles of(LocalNode node, ExternalCredentialsSecret credentialsSecret, Instant now)
             throws UnusableCredentialsException {
-        Optional<String> defect = login.validationError();
-        if (defect.isPresent() && login.value(SidecarFiles.PASSWORD).isEmpty()) {
+        Optional<String> defect = credentialsSecret.validationError();
+        if (defect.isPresent() && credentialsSecret.value(SidecarFiles.PASSWORD).isEmpty()) {
             throw new UnusableCredentialsException(defect.get());
         }
-        String where = "in Secret " + login.name() + ", ";
-        NodeClient.Credentials credentials = login.credentials();
+        String where = "in Secret " + credentialsSecret.name() + ", ";
+        NodeClient.Credentials credentials = credentialsSecret.credentials();
         if (!USERNAME_PATTERN.matcher(credentials.user()).matches()
                 || credentials.user().equals("default")) {
             throw new UnusableCredentialsException(where + "write a username of letters, digits, '.', '_', ':' and '-',"
@@ -79,7 +79,7 @@ final class LocalNodeFiles {
         }
         // Sort the hashes, so that swapping the two passwords does not restart the node.
         List<String> hashes = Stream.of(
-                        credentials.password(), login.value(SECOND_PASSWORD_KEY).strip())
+                        credentials.password(), credentialsSecret.value(SECOND_PASSWORD_KEY).strip())
                 .filter(password -> !password.isEmpty())
                 .map(NodeUser::hash)
                 .distinct()
@@ -92,7 +92,7 @@ final class LocalNodeFiles {
                     user,
                     NodeSetNames.usesTls(node.set())
                             ? Optional.of(UserProvidedCa.read(
-                                    credentials.certificateAuthority(), login.value(CA_PRIVATE_KEY_FILE), now))
+                                    credentials.certificateAuthority(), credentialsSecret.value(CA_PRIVATE_KEY_FILE), now))
                             : Optional.empty());
         } catch (UnusableAuthorityException e) {
             throw new UnusableCredentialsException(where + e.getMessage());

@@ -4,7 +4,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.nodeset.clusters.LocalNodes.AppliedNode;
+import dev.holdfast.operator.nodeset.clusters.LocalNodes.LocalNodeSnapshot;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -32,7 +32,7 @@ final class LocalNodeRestart {
      * How long after requesting the restart lock the eviction may still start. The rest of the lock's duration is
      * reserved for the eviction and for the next reconciliation, which extends the lock.
      */
-    private static final Duration MAX_EVICTION_DELAY = RestartTurn.LENGTH.dividedBy(2);
+    private static final Duration MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION = RestartTurn.LENGTH.dividedBy(2);
 
     /**
      * Substrings of errors that show that a node runs with outdated credentials: Redis rejects the login, or Java
@@ -42,11 +42,11 @@ final class LocalNodeRestart {
             List.of("WRONGPASS", "certification path", "Path does not chain", "Signature does not match", "NotAfter:");
 
     private final NodeClient nodeClient;
-    private final NodeReplacement replacement;
+    private final NodeReplacement nodeReplacement;
 
-    LocalNodeRestart(NodeClient nodeClient, NodeReplacement replacement) {
+    LocalNodeRestart(NodeClient nodeClient, NodeReplacement nodeReplacement) {
         this.nodeClient = nodeClient;
-        this.replacement = replacement;
+        this.nodeReplacement = nodeReplacement;
     }
 
     /**
@@ -54,16 +54,16 @@ final class LocalNodeRestart {
      * returned plan counts only this cluster's node.
      */
     ReplacementPlan restartIfOutdated(
-            AppliedNode appliedNode, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
-        LocalNode node = appliedNode.node();
-        if (appliedNode.statefulSet().isEmpty()) {
-            return waitingUntil("Redis node " + node.name() + " has a StatefulSet");
+            LocalNodeSnapshot localNodeSnapshot, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+        LocalNode node = localNodeSnapshot.node();
+        if (localNodeSnapshot.statefulSet().isEmpty()) {
+            return planWaitingFor("Redis node " + node.name() + " has a StatefulSet");
         }
-        StatefulSet statefulSet = appliedNode.statefulSet().get();
+        StatefulSet statefulSet = localNodeSnapshot.statefulSet().get();
         Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
-        errors.runOrThrowIfTransient("Pod", () -> replacement.syncReadinessGates(List.of(statefulSet), asPod));
-        boolean isTerminating = appliedNode
+        errors.runOrThrowIfTransient("Pod", () -> nodeReplacement.syncReadinessGates(List.of(statefulSet), asPod));
+        boolean isTerminating = localNodeSnapshot
                 .pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
@@ -79,18 +79,18 @@ final class LocalNodeRestart {
             return new ReplacementPlan(1, 1, Optional.empty(), Optional.empty());
         }
         if (isTerminating || !nodeUpdateState.isOutdated()) {
-            return waitingUntil("Redis node " + node.name() + " has a new pod");
+            return planWaitingFor("Redis node " + node.name() + " has a new pod");
         }
-        if (appliedNode.credentialsError().isPresent()) {
-            return waitingUntil("the credentials are corrected");
+        if (localNodeSnapshot.credentialsError().isPresent()) {
+            return planWaitingFor("the credentials are corrected");
         }
-        Optional<String> obstacle = canRestartWithoutLock(own, appliedNode.pod().orElseThrow())
+        Optional<String> obstacle = canSkipRestartLock(own, localNodeSnapshot.pod().orElseThrow())
                 ? Optional.empty()
-                : describeMissingVote(nodeStates).or(() -> acquireRestartLock(node, credentials));
+                : describeWaitForNonVotingNode(nodeStates).or(() -> acquireRestartLock(node, credentials));
         if (obstacle.isPresent()) {
-            return waitingUntil(obstacle.get());
+            return planWaitingFor(obstacle.get());
         }
-        errors.applyAndRecordFailure("Eviction", () -> replacement.evictIfOutdated(node.set(), statefulSet));
+        errors.applyAndRecordFailure("Eviction", () -> nodeReplacement.evictIfOutdated(node.set(), statefulSet));
         return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
     }
 
@@ -100,7 +100,7 @@ final class LocalNodeRestart {
      * be acquired on such nodes until they restart. A running node that this operator merely cannot reach needs the
      * lock, because it may still serve other clusters.
      */
-    static boolean canRestartWithoutLock(Node own, Pod pod) {
+    static boolean canSkipRestartLock(Node own, Pod pod) {
         String reason = Objects.requireNonNullElse(own.reason(), "");
         return switch (own.state()) {
             case Voting -> false;
@@ -117,7 +117,7 @@ final class LocalNodeRestart {
                         it.getType().equals("ContainersReady") && it.getStatus().equals("True"));
     }
 
-    private static Optional<String> describeMissingVote(List<Node> nodeStates) {
+    private static Optional<String> describeWaitForNonVotingNode(List<Node> nodeStates) {
         return nodeStates.stream()
                 .filter(node -> node.state() != State.Voting)
                 .findFirst()
@@ -135,9 +135,9 @@ final class LocalNodeRestart {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
-        return describeMissingVote(nodeClient.inspect(node.set(), credentials).nodes())
+        return describeWaitForNonVotingNode(nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
-                        .filter(_ -> System.nanoTime() - startNanos > MAX_EVICTION_DELAY.toNanos()));
+                        .filter(_ -> System.nanoTime() - startNanos > MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION.toNanos()));
     }
 
     private boolean withRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
@@ -147,7 +147,7 @@ final class LocalNodeRestart {
                 shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));
     }
 
-    private static ReplacementPlan waitingUntil(String until) {
+    private static ReplacementPlan planWaitingFor(String until) {
         return new ReplacementPlan(1, 0, Optional.empty(), Optional.of(until));
     }
 }

@@ -29,9 +29,9 @@ public final class LocalNodes {
 
     private final String clusterName;
     private final Clock wallClock;
-    private final NodeDependentResources dependents;
+    private final NodeDependentResources dependentResources;
     private final EventRecorder events;
-    private final LocalNodeRestart restart;
+    private final LocalNodeRestart localNodeRestart;
 
     /**
      * A snapshot of the local node's StatefulSet and pod. It is taken after the objects are applied and before the
@@ -40,7 +40,7 @@ public final class LocalNodes {
      * @param credentialsError why the credentials are unusable, if they are; the node's files and pod template are then left
      *     unchanged
      */
-    public record AppliedNode(
+    public record LocalNodeSnapshot(
             LocalNode node, Optional<String> credentialsError, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
 
     /**
@@ -51,46 +51,46 @@ public final class LocalNodes {
     public LocalNodes(
             String clusterName,
             Clock wallClock,
-            NodeDependentResources dependents,
+            NodeDependentResources dependentResources,
             NodeClient nodes,
             NodeReplacement replacement,
             EventRecorder events) {
         this.clusterName = clusterName;
         this.wallClock = wallClock;
-        this.dependents = dependents;
+        this.dependentResources = dependentResources;
         this.events = events;
-        this.restart = new LocalNodeRestart(nodes, replacement);
+        this.localNodeRestart = new LocalNodeRestart(nodes, replacement);
     }
 
     /**
      * Creates or updates the Kubernetes objects of this cluster's Redis node. Returns empty if this cluster runs no
      * node of the set.
      */
-    public Optional<AppliedNode> apply(
+    public Optional<LocalNodeSnapshot> apply(
             RedisNodeSet set,
-            ExternalCredentialsSecret login,
+            ExternalCredentialsSecret credentialsSecret,
             SecretStore store,
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
         return LocalNode.of(set, clusterName).map(node -> {
-            errors.applyAndRecordFailure("Service", () -> dependents.services.apply(set, List.of(node.service()), context));
+            errors.applyAndRecordFailure("Service", () -> dependentResources.services.apply(set, List.of(node.service()), context));
             errors.applyAndRecordFailure(
                     "NetworkPolicy",
-                    () -> dependents.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
+                    () -> dependentResources.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
             errors.applyAndRecordFailure(
                     "PodDisruptionBudget",
-                    () -> dependents.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
+                    () -> dependentResources.disruptionBudgets.apply(set, node.disruptionBudgets(), context));
             Optional<String> credentialsError = Optional.empty();
             try {
-                LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
-                files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, login, end));
+                LocalNodeFiles files = LocalNodeFiles.of(node, credentialsSecret, wallClock.instant());
+                files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, credentialsSecret, end));
                 errors.applyOrThrowIfTransient("Secret", () -> files.write(store, wallClock.instant()))
                         .ifPresent(fingerprint -> errors.applyAndRecordFailure(
                                 "StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
                 credentialsError = Optional.of(String.valueOf(e.getMessage()));
             }
-            return new AppliedNode(
+            return new LocalNodeSnapshot(
                     node,
                     credentialsError,
                     findCached(context, StatefulSet.class, node.objectName()),
@@ -102,20 +102,20 @@ public final class LocalNodes {
      * Records a warning Event that the CA expires soon. Kubernetes drops Events after an hour, and the next
      * reconciliation then records it again.
      */
-    private void warnOfCaExpiry(RedisNodeSet set, ExternalCredentialsSecret login, Instant end) {
+    private void warnOfCaExpiry(RedisNodeSet set, ExternalCredentialsSecret credentialsSecret, Instant end) {
         events.warning(
                 set,
                 "AuthorityExpiring",
                 Long.toString(end.getEpochSecond()),
-                "the CA in Secret " + login.name() + " expires at " + end + "; renew it in all clusters before then");
+                "the CA in Secret " + credentialsSecret.name() + " expires at " + end + "; renew it in all clusters before then");
     }
 
     private void applyStatefulSet(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
         List<StatefulSet> present = findCached(context, StatefulSet.class, node.objectName()).stream()
                 .toList();
-        dependents.statefulSets.apply(
+        dependentResources.statefulSets.apply(
                 node.set(),
-                List.of(node.statefulSet(fingerprint, dependents.platformAssignsUserIds, present)),
+                List.of(node.statefulSet(fingerprint, dependentResources.platformAssignsUserIds, present)),
                 context);
     }
 
@@ -131,7 +131,7 @@ public final class LocalNodes {
      * Also replaces the pod if its template is outdated and that is safe now.
      */
     public ReplacementPlan restartIfOutdated(
-            AppliedNode appliedNode, NodeClient.Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
-        return restart.restartIfOutdated(appliedNode, credentials, nodeStates, errors);
+            LocalNodeSnapshot localNodeSnapshot, NodeClient.Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+        return localNodeRestart.restartIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
     }
 }

@@ -10,24 +10,24 @@ import java.util.Set;
  * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>note</em> is the
  * text that a cluster's operator publishes about a lock for the other clusters.
  *
- * @param exclusionReason why this cluster may not use the node set, if it may not
- * @param isNotePublished whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
- *     before {@code notesByCluster} were read
- * @param notesByCluster the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
+ * @param localClusterExclusionReason why this cluster may not use the node set, if it may not
+ * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
+ *     before {@code lockNotesByOtherCluster} were read
+ * @param lockNotesByOtherCluster the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
  *     cluster that has never reported is absent
  * @param unresponsiveClusters the other clusters without a recent report
  * @param pausingClusters the clusters that were pausing the lock when a quorum of nodes last responded
- * @param hasStrayPauseMarker whether a node has a pause marker that was set by this cluster, or by no listed cluster
+ * @param hasOwnOrOrphanedPauseMarker whether a node has a pause marker that was set by this cluster, or by no listed cluster
  * @param contenders the holder and the candidates; empty if too few nodes responded
  */
 public record SharedLock(
         Sharing sharing,
-        Optional<ClusterAgreement> exclusionReason,
-        boolean isNotePublished,
-        Map<String, String> notesByCluster,
+        Optional<ClusterAgreement> localClusterExclusionReason,
+        boolean isPublishedToOtherClusters,
+        Map<String, String> lockNotesByOtherCluster,
         Set<String> unresponsiveClusters,
         Set<String> pausingClusters,
-        boolean hasStrayPauseMarker,
+        boolean hasOwnOrOrphanedPauseMarker,
         Optional<LockContenders> contenders) {
 
     /**

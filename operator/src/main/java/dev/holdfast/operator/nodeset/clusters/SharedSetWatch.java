@@ -45,7 +45,7 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile NodeClient.Credentials credentials;
     private volatile ClusterAgreement agreement =
             ClusterAgreement.nodesNotRead("the operator has not read the Redis nodes yet");
-    private volatile Map<String, SharedLock> locks = Map.of();
+    private volatile Map<String, SharedLock> lockSnapshotsByName = Map.of();
     private volatile Map<String, ClusterReport> otherClusterReports = Map.of();
     private volatile boolean stopped;
 
@@ -54,14 +54,14 @@ final class SharedSetWatch implements AutoCloseable {
      * appears here only if a quorum of Redis nodes had stored it before {@link #otherClusterReports} was read. So if
      * two clusters both wait until their note is in this map, at least one of them sees the other's note.
      */
-    private volatile Map<String, String> publishedNotes = Map.of();
+    private volatile Map<String, String> publishedNotesByLock = Map.of();
 
     // The following fields are confined to the polling thread.
     private final Map<String, LockObservations> observationsByLock = new HashMap<>();
-    private final Set<String> recordedLocks = new HashSet<>();
-    private Map<String, String> writtenNotes = Map.of();
-    private boolean ownedNameLastRound;
-    private @Nullable ClusterBoard board;
+    private final Set<String> locksRecordedAsShared = new HashSet<>();
+    private Map<String, String> lastWrittenNotesByLock = Map.of();
+    private boolean ownedClusterNameInLastPoll;
+    private @Nullable ClusterBoard clusterReportExchange;
     private @Nullable OpenEngine openEngine;
 
     /**
@@ -69,15 +69,15 @@ final class SharedSetWatch implements AutoCloseable {
      *
      * @param clusterId returns the unique ID of this cluster; blocks on the API server
      * @param set returns the current node set, or empty to stop the thread
-     * @param onChange called when {@link #agreement} has changed
+     * @param onAgreementChange called when {@link #agreement} has changed
      */
     record Dependencies(
-            String cluster,
+            String clusterName,
             Supplier<String> clusterId,
             Supplier<Optional<RedisNodeSet>> set,
             SharedSets.LocalLocks locks,
-            SharedLockRecords records,
-            Runnable onChange) {}
+            SharedLockRecords sharedLockRecords,
+            Runnable onAgreementChange) {}
 
     /** An open lock engine and the credentials that it was opened with. */
     private record OpenEngine(Redlock engine, NodeClient.Credentials credentials) {}
@@ -102,7 +102,7 @@ final class SharedSetWatch implements AutoCloseable {
     }
 
     Optional<SharedLock> find(String lock) {
-        return Optional.ofNullable(locks.get(lock));
+        return Optional.ofNullable(lockSnapshotsByName.get(lock));
     }
 
     Stream<String> otherClusterNotes(String lock) {
@@ -130,7 +130,7 @@ final class SharedSetWatch implements AutoCloseable {
                 // Poll faster until this cluster's notes on its locks are visible to the other clusters, because a new
                 // lock cannot be used before that.
                 Thread.sleep(
-                        publishedNotes.keySet().containsAll(writtenNotes.keySet())
+                        publishedNotesByLock.keySet().containsAll(lastWrittenNotesByLock.keySet())
                                 ? POLL_INTERVAL
                                 : POLL_INTERVAL.dividedBy(10));
             }
@@ -163,18 +163,18 @@ final class SharedSetWatch implements AutoCloseable {
     }
 
     private void poll(RedisNodeSet set) {
-        if (board == null) {
-            board = new ClusterBoard(dependencies.clusterId.get());
+        if (clusterReportExchange == null) {
+            clusterReportExchange = new ClusterBoard(dependencies.clusterId.get());
         }
-        Sharing sharing = new Sharing(dependencies.cluster, NodeSetNames.sharingClusterNames(set));
+        Sharing sharing = new Sharing(dependencies.clusterName, NodeSetNames.sharingClusterNames(set));
         NodeClient.Credentials login = credentials;
         NodeSet shared = nodeClient
                 .withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set)))
                 .sharedBy(sharing.ownFirst());
         Set<String> names = dependencies.locks.lockNamesOn(set);
-        String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_ANNOTATION, "");
+        String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_CLUSTER_ANNOTATION, "");
         Map<String, String> notes = dependencies.locks.notesToPublish(set);
-        Reading reading = board.exchange(shared, notes, names, replaces.strip());
+        Reading reading = clusterReportExchange.exchange(shared, notes, names, replaces.strip());
         ensureEngineOpen(shared, login, reading.name());
         updateAgreement(ClusterAgreement.of(set, sharing, reading));
         Map<String, ClusterReport> others = new HashMap<>(reading.reports());
@@ -182,8 +182,8 @@ final class SharedSetWatch implements AutoCloseable {
         otherClusterReports = Map.copyOf(others);
         updatePublishedNotes(set, notes, reading);
         observationsByLock.keySet().retainAll(names);
-        Map<String, SharedLock> before = locks;
-        locks = names.stream()
+        Map<String, SharedLock> before = lockSnapshotsByName;
+        lockSnapshotsByName = names.stream()
                 .collect(Collectors.toUnmodifiableMap(name -> name, name -> buildLockSnapshot(name, sharing, reading)));
         names.stream()
                 .filter(name -> !find(name).equals(Optional.ofNullable(before.get(name))))
@@ -196,11 +196,11 @@ final class SharedSetWatch implements AutoCloseable {
         boolean ownsName = reading.name() instanceof Name.Own
                 && reading.servers().stream().flatMap(Optional::stream).count()
                         > reading.servers().size() / 2;
-        Set<String> before = publishedNotes.keySet();
-        publishedNotes = ownsName ? writtenNotes : Map.of();
-        writtenNotes = ownsName && ownedNameLastRound ? notes : Map.of();
-        ownedNameLastRound = ownsName;
-        publishedNotes.keySet().stream()
+        Set<String> before = publishedNotesByLock.keySet();
+        publishedNotesByLock = ownsName ? lastWrittenNotesByLock : Map.of();
+        lastWrittenNotesByLock = ownsName && ownedClusterNameInLastPoll ? notes : Map.of();
+        ownedClusterNameInLastPoll = ownsName;
+        publishedNotesByLock.keySet().stream()
                 .filter(lock -> !before.contains(lock))
                 .forEach(lock -> dependencies.locks.onLockChanged(
                         new ResourceID(lock, set.getMetadata().getNamespace())));
@@ -211,17 +211,17 @@ final class SharedSetWatch implements AutoCloseable {
         otherClusterReports
                 .values()
                 .forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
-        recordedLocks.retainAll(shared);
-        shared.stream().filter(recordedLocks::add).forEach(lock -> {
-            if (!dependencies.records.createIfAbsent(
+        locksRecordedAsShared.retainAll(shared);
+        shared.stream().filter(locksRecordedAsShared::add).forEach(lock -> {
+            if (!dependencies.sharedLockRecords.createIfAbsent(
                     set.getMetadata().getNamespace(), set.getMetadata().getName(), lock)) {
-                recordedLocks.remove(lock);
+                locksRecordedAsShared.remove(lock);
             }
         });
     }
 
     Optional<String> publishedNote(String lock) {
-        return Optional.ofNullable(publishedNotes.get(lock));
+        return Optional.ofNullable(publishedNotesByLock.get(lock));
     }
 
     /**
@@ -250,7 +250,7 @@ final class SharedSetWatch implements AutoCloseable {
     private void updateAgreement(ClusterAgreement updated) {
         if (!updated.equals(agreement)) {
             agreement = updated;
-            dependencies.onChange.run();
+            dependencies.onAgreementChange.run();
         }
     }
 
@@ -261,7 +261,7 @@ final class SharedSetWatch implements AutoCloseable {
         return new SharedLock(
                 sharing,
                 Optional.of(agreement).filter(ClusterAgreement::excludesThisCluster),
-                dependencies.locks.sharedLockNames(publishedNotes).contains(name),
+                dependencies.locks.sharedLockNames(publishedNotesByLock).contains(name),
                 otherClusterReports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,

@@ -26,12 +26,12 @@ public final class SharedSets implements AutoCloseable {
     private final NodeClient nodeClient;
     private final String clusterName;
     /** The watch of each shared node set, by the UID of its RedisNodeSet. */
-    private final Map<String, SharedSetWatch> watches = new ConcurrentHashMap<>();
+    private final Map<String, SharedSetWatch> watchesBySetUid = new ConcurrentHashMap<>();
 
     // These fields are set when the event sources are prepared, before the first reconciliation.
     private volatile Function<ResourceID, Optional<RedisNodeSet>> nodeSetCache = _ -> Optional.empty();
-    private volatile Consumer<ResourceID> onSetChange = _ -> {};
-    private volatile @Nullable LocalLocks locks;
+    private volatile Consumer<ResourceID> onAgreementChange = _ -> {};
+    private volatile @Nullable LocalLocks localLocks;
 
     private volatile boolean closed;
 
@@ -72,7 +72,7 @@ public final class SharedSets implements AutoCloseable {
     }
 
     public void setLocalLocks(LocalLocks local) {
-        locks = local;
+        localLocks = local;
     }
 
     /**
@@ -81,7 +81,7 @@ public final class SharedSets implements AutoCloseable {
      */
     public void setNodeSetCache(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
         nodeSetCache = cache;
-        onSetChange = onChange;
+        onAgreementChange = onChange;
     }
 
     /**
@@ -89,10 +89,10 @@ public final class SharedSets implements AutoCloseable {
      * exists and lists this cluster.
      */
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
-        watches.values().removeIf(SharedSetWatch::isStopped);
+        watchesBySetUid.values().removeIf(SharedSetWatch::isStopped);
         if (NodeSetNames.sharingClusterNames(set).contains(clusterName)) {
             SharedSetWatch watch =
-                    watches.computeIfAbsent(set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
+                    watchesBySetUid.computeIfAbsent(set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
             watch.updateCredentials(credentials);
             if (closed) {
                 watch.close();
@@ -109,9 +109,9 @@ public final class SharedSets implements AutoCloseable {
                         .apply(id)
                         .filter(it -> it.getMetadata().getUid().equals(uid))
                         .filter(it -> NodeSetNames.sharingClusterNames(it).contains(clusterName)),
-                Objects.requireNonNull(locks),
+                Objects.requireNonNull(localLocks),
                 new SharedLockRecords(client),
-                () -> onSetChange.accept(id));
+                () -> onAgreementChange.accept(id));
         return new SharedSetWatch(nodeClient, dependencies, credentials).start();
     }
 
@@ -165,12 +165,12 @@ public final class SharedSets implements AutoCloseable {
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {
-        return Optional.ofNullable(watches.get(set.getMetadata().getUid())).filter(watch -> !watch.isStopped());
+        return Optional.ofNullable(watchesBySetUid.get(set.getMetadata().getUid())).filter(watch -> !watch.isStopped());
     }
 
     @Override
     public void close() {
         closed = true;
-        watches.values().forEach(SharedSetWatch::close);
+        watchesBySetUid.values().forEach(SharedSetWatch::close);
     }
 }
