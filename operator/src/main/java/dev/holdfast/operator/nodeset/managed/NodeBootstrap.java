@@ -32,22 +32,22 @@ public final class NodeBootstrap {
     private final KubernetesClient client;
     private final NodeClient nodeClient;
     private final EventRecorder events;
-    private final Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatus;
+    private final Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatusFactory;
 
     /**
      * Creates the bootstrap step for all node sets.
      *
-     * @param inProgressStatus builds the status of a set whose progress is {@link Progress#inProgress}
+     * @param inProgressStatusFactory builds the status of a set whose progress is {@link Progress#inProgress}
      */
     public NodeBootstrap(
             KubernetesClient client,
             NodeClient nodeClient,
             EventRecorder events,
-            Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatus) {
+            Function<RedisNodeSet, RedisNodeSetStatus> inProgressStatusFactory) {
         this.client = client;
         this.nodeClient = nodeClient;
         this.events = events;
-        this.inProgressStatus = inProgressStatus;
+        this.inProgressStatusFactory = inProgressStatusFactory;
     }
 
     /**
@@ -101,11 +101,11 @@ public final class NodeBootstrap {
                 || !set.getMetadata().getUid().equals(cached.getMetadata().getUid())) {
             return Progress.waitingForNodes("the node set was deleted");
         }
-        Optional<Progress> record = Progress.fromStatus(set);
-        if (record.filter(Progress::isComplete).isPresent()) {
-            return record.orElseThrow();
+        Optional<Progress> storedProgress = Progress.fromStatus(set);
+        if (storedProgress.filter(Progress::isComplete).isPresent()) {
+            return storedProgress.orElseThrow();
         }
-        if (record.filter(Progress::isInProgress).isPresent()) {
+        if (storedProgress.filter(Progress::isInProgress).isPresent()) {
             return Progress.skipped(
                     "the operator restarted during the bootstrap; each Redis node votes after its quarantine");
         }
@@ -123,7 +123,7 @@ public final class NodeBootstrap {
      * API server accepts only one. The others fail and read the set again.
      */
     private void recordInProgress(RedisNodeSet read) {
-        StatusPatch.writeIfUnchanged(client, read, inProgressStatus.apply(read));
+        StatusPatch.writeIfUnchanged(client, read, inProgressStatusFactory.apply(read));
     }
 
     /**
@@ -144,7 +144,7 @@ public final class NodeBootstrap {
         private static final String REASON_NODES_STARTING = "NodesStarting";
         private static final String REASON_OBJECT_REFUSED = "ObjectRefused";
         private static final String REASON_BOOTSTRAPPING = "Bootstrapping";
-        private static final String REASON_LEFT_TO_SIDECARS = "LeftToSidecars";
+        private static final String REASON_BOOTSTRAP_SKIPPED = "LeftToSidecars";
 
         static Progress waitingForNodes(String message) {
             return new Progress(false, REASON_NODES_STARTING, message);
@@ -171,7 +171,7 @@ public final class NodeBootstrap {
          * after its quarantine.
          */
         static Progress skipped(String message) {
-            return new Progress(true, REASON_LEFT_TO_SIDECARS, message);
+            return new Progress(true, REASON_BOOTSTRAP_SKIPPED, message);
         }
 
         /**

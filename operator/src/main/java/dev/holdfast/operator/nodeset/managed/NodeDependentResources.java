@@ -36,7 +36,7 @@ public final class NodeDependentResources {
 
     public NodeDependentResources(KubernetesClient client) {
         this.statefulSets =
-                new ManagedResources<>(StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkNotRestored);
+                new ManagedResources<>(StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkVolumeNotRestored);
         this.platformAssignsUserIds = client.hasApiGroup(OPENSHIFT_SECURITY_API_GROUP, true);
     }
 

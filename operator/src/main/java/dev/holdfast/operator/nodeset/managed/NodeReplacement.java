@@ -202,14 +202,14 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                     sets.stream()
                             .map(node -> NodeUpdateState.of(
                                     node,
-                                    vote(
+                                    voteState(
                                             node,
                                             states.getOrDefault(
                                                     node.getMetadata().getName(), State.Unreachable))))
                             .toList());
         }
 
-        private static VoteState vote(StatefulSet node, State state) {
+        private static VoteState voteState(StatefulSet node, State state) {
             return switch (state) {
                 case Voting -> VoteState.VOTING;
                 case Quarantined -> VoteState.NOT_VOTING;
@@ -221,37 +221,37 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          * Computes the plan from the update state of each node.
          *
          * @param size the desired number of nodes; no node is replaced while one lacks a StatefulSet
-         * @param members the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
+         * @param updateStates the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
          *     pod that is replaced in between still counts as the old one
          */
-        static ReplacementPlan of(int size, List<NodeUpdateState> members) {
-            if (members.size() < size) {
+        static ReplacementPlan of(int size, List<NodeUpdateState> updateStates) {
+            if (updateStates.size() < size) {
                 return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
             int upToDateCount =
-                    (int) members.stream().filter(NodeUpdateState::isUpToDate).count();
+                    (int) updateStates.stream().filter(NodeUpdateState::isUpToDate).count();
             Optional<String> outdatedNonVoting = firstMatchingName(
-                    members,
-                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.NOT_VOTING);
+                    updateStates,
+                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.NOT_VOTING);
             Optional<String> awaitedNode = firstMatchingName(
-                    members,
-                    nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.vote() != VoteState.VOTING);
+                    updateStates,
+                    nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.voteState() != VoteState.VOTING);
             Optional<String> unknown = firstMatchingName(
-                    members,
-                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.vote() == VoteState.UNKNOWN);
-            Optional<String> anyOutdated = firstMatchingName(members, NodeUpdateState::isOutdated);
+                    updateStates,
+                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.UNKNOWN);
+            Optional<String> anyOutdated = firstMatchingName(updateStates, NodeUpdateState::isOutdated);
             Optional<String> nextToReplace = outdatedNonVoting.or(
                     () -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));
             return new ReplacementPlan(
-                    members.size(),
+                    updateStates.size(),
                     upToDateCount,
                     nextToReplace,
                     nextToReplace.isPresent() ? Optional.empty() : awaitedNode.map(node -> node + " votes again"));
         }
 
         private static Optional<String> firstMatchingName(
-                List<NodeUpdateState> members, Predicate<NodeUpdateState> predicate) {
-            return members.stream().filter(predicate).findFirst().map(NodeUpdateState::node);
+                List<NodeUpdateState> updateStates, Predicate<NodeUpdateState> predicate) {
+            return updateStates.stream().filter(predicate).findFirst().map(NodeUpdateState::node);
         }
 
         /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
@@ -296,7 +296,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          * @param isGenerationObserved whether the controller has observed the StatefulSet's current generation
          */
         public record NodeUpdateState(
-                String node, VoteState vote, int replicas, int updatedReplicas, boolean isGenerationObserved) {
+                String node, VoteState voteState, int replicas, int updatedReplicas, boolean isGenerationObserved) {
 
             public static NodeUpdateState of(StatefulSet set, VoteState voteState) {
                 StatefulSetStatus status = Objects.requireNonNullElseGet(set.getStatus(), StatefulSetStatus::new);

@@ -39,7 +39,7 @@ public record NodeVolumes(KubernetesClient client) {
         for (StatefulSet node : nodes) {
             errors.applyAndRecordFailure(
                     "PersistentVolumeClaim",
-                    () -> claimOf(node)
+                    () -> findVolumeClaim(node)
                             .filter(claim -> !Labels.isExcludedFromBackups(claim))
                             .ifPresent(claim -> client.resource(claim).patch(merge, patch)));
         }
@@ -57,13 +57,13 @@ public record NodeVolumes(KubernetesClient client) {
      * @param node a StatefulSet that does not exist yet, or has no owner
      * @throws IllegalArgumentException if the node would get the volume of another set
      */
-    void checkNotRestored(RedisNodeSet set, StatefulSet node) {
-        Optional<PersistentVolumeClaim> restored = claimOf(node)
+    void checkVolumeNotRestored(RedisNodeSet set, StatefulSet node) {
+        Optional<PersistentVolumeClaim> restored = findVolumeClaim(node)
                 .filter(claim -> Labels.MANAGED_BY_VALUE.equals(
                         claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
                 .filter(claim -> !claim.isMarkedForDeletion())
                 .filter(claim ->
-                        !NodeBootstrap.isBootstrapped(set) || created(claim).isBefore(created(set)));
+                        !NodeBootstrap.isBootstrapped(set) || creationTimeOf(claim).isBefore(creationTimeOf(set)));
         if (restored.isPresent()) {
             throw new IllegalArgumentException(
                     "the PersistentVolumeClaim " + restored.get().getMetadata().getName()
@@ -73,7 +73,7 @@ public record NodeVolumes(KubernetesClient client) {
         }
     }
 
-    private Optional<PersistentVolumeClaim> claimOf(StatefulSet node) {
+    private Optional<PersistentVolumeClaim> findVolumeClaim(StatefulSet node) {
         return node.getSpec().getVolumeClaimTemplates().isEmpty()
                 ? Optional.empty()
                 : Optional.ofNullable(client.persistentVolumeClaims()
@@ -83,7 +83,7 @@ public record NodeVolumes(KubernetesClient client) {
                         .get());
     }
 
-    private static Instant created(HasMetadata object) {
+    private static Instant creationTimeOf(HasMetadata object) {
         return Instant.parse(object.getMetadata().getCreationTimestamp());
     }
 }
