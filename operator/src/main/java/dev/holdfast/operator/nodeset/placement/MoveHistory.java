@@ -31,7 +31,7 @@ record MoveHistory(int count, Instant lastMoveAt) {
      * The number of Redis nodes plus this value is the maximum number of evictions to spread them. Spreading n nodes
      * takes at most n - 1 evictions, so the limit tolerates at least three that do not help.
      */
-    private static final int EXTRA_MOVES_ALLOWED = 2;
+    private static final int MOVES_ALLOWED_BEYOND_NODE_COUNT = 2;
 
     /** Parses the annotation. A missing or unrecognized value is treated as no moves. */
     static MoveHistory parse(@Nullable String text) {
@@ -54,7 +54,7 @@ record MoveHistory(int count, Instant lastMoveAt) {
     }
 
     boolean isLimitReached(int nodes) {
-        return count >= nodes + EXTRA_MOVES_ALLOWED;
+        return count >= nodes + MOVES_ALLOWED_BEYOND_NODE_COUNT;
     }
 
     /** Returns the earliest time for the next move. */

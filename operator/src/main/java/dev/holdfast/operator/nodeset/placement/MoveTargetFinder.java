@@ -42,7 +42,7 @@ final class MoveTargetFinder {
         record Move(String node) implements MoveDecision {}
 
         /** The Kubernetes nodes or the volumes could not be read. Holds the API server's HTTP status code. */
-        record LookupFailed(int status) implements MoveDecision {}
+        record LookupFailed(int httpStatus) implements MoveDecision {}
 
         /** The reasons why no Redis node is moved. */
         enum NoMove implements MoveDecision {
@@ -61,7 +61,7 @@ final class MoveTargetFinder {
      * @param areReady whether all Redis pods are Ready
      */
     MoveDecision decide(RedisNodeSet set, Placement placement, boolean areReady) {
-        if (placement.sharedKubernetesNodes().isEmpty()) {
+        if (placement.kubernetesNodesWithSeveralRedisNodes().isEmpty()) {
             return MoveDecision.NoMove.NOT_COLOCATED;
         }
         try {
@@ -81,8 +81,8 @@ final class MoveTargetFinder {
      * failed nodes count as further nodes, because the cluster is meant to have them.
      */
     private boolean hasSingleKubernetesNode(Placement placement) {
-        String used = placement.sharedKubernetesNodes().getFirst();
-        return placement.kubernetesNodeOf().values().stream().allMatch(used::equals)
+        String used = placement.kubernetesNodesWithSeveralRedisNodes().getFirst();
+        return placement.kubernetesNodeByRedisNode().values().stream().allMatch(used::equals)
                 && findKubernetesNode(
                                 Map.of(),
                                 kubernetesNode -> !name(kubernetesNode).equals(used)
@@ -107,7 +107,7 @@ final class MoveTargetFinder {
     }
 
     private static List<String> movableRedisNodes(Placement placement, VolumeCache volumeCache, Node kubernetesNode) {
-        return placement.candidatesToMoveTo(name(kubernetesNode)).stream()
+        return placement.redisNodesWorthMovingTo(name(kubernetesNode)).stream()
                 .filter(node -> volumeCache.canMoveTo(node, kubernetesNode))
                 .toList();
     }

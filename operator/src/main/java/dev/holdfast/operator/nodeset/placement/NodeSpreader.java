@@ -71,11 +71,11 @@ public final class NodeSpreader {
             List<StatefulSet> statefulSets,
             Collection<Pod> pods,
             Placement placement,
-            MoveDecision remedy) {
+            MoveDecision moveDecision) {
 
         public SpreadRule spreadRuleFor(String node) {
             return SpreadRule.choose(
-                    set, isBootstrapped, node, statefulSets, placement, remedy.equals(new MoveDecision.Move(node)));
+                    set, isBootstrapped, node, statefulSets, placement, moveDecision.equals(new MoveDecision.Move(node)));
         }
     }
 
@@ -109,10 +109,10 @@ public final class NodeSpreader {
                 ? MoveHistory.NONE
                 : MoveHistory.parse(
                         nodes.getFirst().getMetadata().getAnnotations().get(MoveHistory.ANNOTATION));
-        if (placementAnalysis.remedy() instanceof MoveDecision.Move(String node)) {
+        if (placementAnalysis.moveDecision() instanceof MoveDecision.Move(String node)) {
             boolean isDue =
                     !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
-            if (isDue && hasSeparatingRule(nodes, node) && isSafe.getAsBoolean()) {
+            if (isDue && hasPodSeparationRule(nodes, node) && isSafe.getAsBoolean()) {
                 errors.applyAndRecordFailure(
                         "Eviction",
                         () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
@@ -128,7 +128,7 @@ public final class NodeSpreader {
      * Whether the node's pod template has a rule that keeps Redis pods apart. A pod with the weaker rule of an older
      * operator is not evicted here. It gets a new template instead, and moves in the rolling update.
      */
-    private static boolean hasSeparatingRule(List<StatefulSet> nodes, String node) {
+    private static boolean hasPodSeparationRule(List<StatefulSet> nodes, String node) {
         return nodes.stream()
                 .anyMatch(it -> it.getMetadata().getName().equals(node)
                         && SpreadRule.of(it).separatesPods());
@@ -136,7 +136,7 @@ public final class NodeSpreader {
 
     private static boolean isPlacementStable(PlacementAnalysis placementAnalysis) {
         return placementAnalysis.placement().unscheduledRedisNodes().isEmpty()
-                && placementAnalysis.remedy() instanceof MoveDecision.NoMove noMove
+                && placementAnalysis.moveDecision() instanceof MoveDecision.NoMove noMove
                 && noMove != MoveDecision.NoMove.PODS_NOT_READY;
     }
 

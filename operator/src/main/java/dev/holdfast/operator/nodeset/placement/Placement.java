@@ -15,9 +15,9 @@ import java.util.stream.IntStream;
  * Maps the Redis nodes of a set to the Kubernetes nodes that they run on.
  *
  * @param redisNodes the names of all Redis nodes, in order
- * @param kubernetesNodeOf the Kubernetes node of each Redis node; omits those whose pod is missing, unscheduled or terminating
+ * @param kubernetesNodeByRedisNode the Kubernetes node of each Redis node; omits those whose pod is missing, unscheduled or terminating
  */
-public record Placement(List<String> redisNodes, Map<String, String> kubernetesNodeOf) {
+public record Placement(List<String> redisNodes, Map<String, String> kubernetesNodeByRedisNode) {
 
     static Placement of(RedisNodeSet set, Collection<Pod> pods) {
         List<String> redisNodes = IntStream.range(0, set.getSpec().nodes())
@@ -42,13 +42,13 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
     /** Returns the Redis nodes that run on a Kubernetes node, in order. */
     List<String> redisNodesOn(String kubernetesNode) {
         return redisNodes.stream()
-                .filter(node -> kubernetesNode.equals(kubernetesNodeOf.get(node)))
+                .filter(node -> kubernetesNode.equals(kubernetesNodeByRedisNode.get(node)))
                 .toList();
     }
 
     /** Returns the Kubernetes nodes that run more than one Redis node, those with the most first. */
-    List<String> sharedKubernetesNodes() {
-        return kubernetesNodeOf.values().stream()
+    List<String> kubernetesNodesWithSeveralRedisNodes() {
+        return kubernetesNodeByRedisNode.values().stream()
                 .distinct()
                 .filter(kubernetesNode -> redisNodesOn(kubernetesNode).size() > 1)
                 .sorted(Comparator.<String>comparingInt(
@@ -59,20 +59,20 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
 
     List<String> unscheduledRedisNodes() {
         return redisNodes.stream()
-                .filter(node -> !kubernetesNodeOf.containsKey(node))
+                .filter(node -> !kubernetesNodeByRedisNode.containsKey(node))
                 .toList();
     }
 
     /** Whether each Redis node runs on its own Kubernetes node. */
-    boolean isSpread() {
-        return sharedKubernetesNodes().isEmpty() && unscheduledRedisNodes().isEmpty();
+    boolean isFullySpread() {
+        return kubernetesNodesWithSeveralRedisNodes().isEmpty() && unscheduledRedisNodes().isEmpty();
     }
 
     /**
      * Whether several Redis nodes that form a majority share one Kubernetes node, whose failure would lose the quorum.
      */
     boolean hasMajorityOnOneKubernetesNode() {
-        return sharedKubernetesNodes().stream()
+        return kubernetesNodesWithSeveralRedisNodes().stream()
                 .anyMatch(kubernetesNode -> redisNodesOn(kubernetesNode).size() > redisNodes.size() / 2);
     }
 
@@ -80,8 +80,8 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
      * Returns the Redis nodes that would share a Kubernetes node with fewer others if they moved to the given one.
      * Those on the most crowded Kubernetes node come first.
      */
-    List<String> candidatesToMoveTo(String kubernetesNode) {
-        return sharedKubernetesNodes().stream()
+    List<String> redisNodesWorthMovingTo(String kubernetesNode) {
+        return kubernetesNodesWithSeveralRedisNodes().stream()
                 .map(this::redisNodesOn)
                 .filter(neighbours ->
                         neighbours.size() > redisNodesOn(kubernetesNode).size() + 1)

@@ -24,13 +24,13 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
 
     static SpreadCondition of(PlacementAnalysis placementAnalysis, MoveHistory moveHistory, Instant now) {
         Placement placement = placementAnalysis.placement();
-        if (placement.isSpread()) {
+        if (placement.isFullySpread()) {
             return new SpreadCondition(REASON_SPREAD, "each Redis node has a Kubernetes node of its own", false);
         }
         boolean isRequired = placementAnalysis.set().getSpec().scheduling().spread() == Spread.Required;
         boolean isEnforced =
-                placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst()) == SpreadRule.APART_REQUIRED;
-        if (placement.sharedKubernetesNodes().isEmpty()) {
+                placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst()) == SpreadRule.SEPARATE_HOSTS_REQUIRED;
+        if (placement.kubernetesNodesWithSeveralRedisNodes().isEmpty()) {
             List<String> waiting = placement.unscheduledRedisNodes();
             return new SpreadCondition(
                     "NotScheduled",
@@ -38,12 +38,12 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
                             + (isEnforced ? "; spread: Required needs a Kubernetes node for each Redis node" : ""),
                     false);
         }
-        String reason = placementAnalysis.remedy() == MoveDecision.NoMove.SINGLE_KUBERNETES_NODE
+        String reason = placementAnalysis.moveDecision() == MoveDecision.NoMove.SINGLE_KUBERNETES_NODE
                 ? "SingleMachine"
                 : placement.hasMajorityOnOneKubernetesNode() ? REASON_MAJORITY_COLOCATED : "SharedMachine";
         return new SpreadCondition(
                 reason,
-                placement.sharedKubernetesNodes().stream()
+                placement.kubernetesNodesWithSeveralRedisNodes().stream()
                                 .map(kubernetesNode -> describeColocation(placement, kubernetesNode))
                                 .collect(Collectors.joining("; "))
                         + (placement.hasMajorityOnOneKubernetesNode()
@@ -54,7 +54,7 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
                                 ? "; spread: Required takes effect when each Redis node has a Kubernetes node of its own"
                                 : ""),
                 reason.equals(REASON_MAJORITY_COLOCATED)
-                        && placementAnalysis.remedy() == MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
+                        && placementAnalysis.moveDecision() == MoveDecision.NoMove.NO_TARGET_KUBERNETES_NODE);
     }
 
     /** Returns a message that lists the Redis nodes on one Kubernetes node. */
@@ -64,7 +64,7 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
     }
 
     private static String describeNextStep(PlacementAnalysis placementAnalysis, MoveHistory moveHistory, Instant now) {
-        return switch (placementAnalysis.remedy()) {
+        return switch (placementAnalysis.moveDecision()) {
             case MoveDecision.Move(String node)
             when moveHistory.isLimitReached(placementAnalysis.set().getSpec().nodes()) ->
                 "the operator has given up after " + moveHistory.count()

@@ -25,18 +25,18 @@ public enum SpreadRule {
      * The legacy rule for {@code spread: Preferred}: a soft topology spread constraint. The scheduler ignores it on
      * Kubernetes nodes without a zone label.
      */
-    SKEW_PREFERRED,
+    LEGACY_TOPOLOGY_SPREAD_PREFERRED,
     /**
      * The legacy rule for {@code spread: Required}: a hard topology spread constraint. It allows a second Redis pod on
      * a Kubernetes node once every Kubernetes node has one.
      */
-    SKEW_REQUIRED,
+    LEGACY_TOPOLOGY_SPREAD_REQUIRED,
     /** Soft pod anti-affinity: the scheduler prefers the Kubernetes node with the fewest Redis pods of the set. */
-    APART_PREFERRED,
+    SEPARATE_HOSTS_PREFERRED,
     /**
      * A hard constraint: the pod stays Pending until there is a Kubernetes node without another Redis pod of the set.
      */
-    APART_REQUIRED;
+    SEPARATE_HOSTS_REQUIRED;
 
     private static final String DO_NOT_SCHEDULE = "DoNotSchedule";
     private static final int MAX_AFFINITY_WEIGHT = 100;
@@ -45,7 +45,7 @@ public enum SpreadRule {
      * Chooses the rule for a Redis node's pod template.
      *
      * @param existing the existing StatefulSets of the set's nodes
-     * @param isToMove whether this Redis node is the next to move to another Kubernetes node
+     * @param isNextToMove whether this Redis node is the next to move to another Kubernetes node
      */
     public static SpreadRule choose(
             RedisNodeSet set,
@@ -53,33 +53,33 @@ public enum SpreadRule {
             String node,
             Collection<StatefulSet> existing,
             Placement placement,
-            boolean isToMove) {
+            boolean isNextToMove) {
         boolean isRequired = set.getSpec().scheduling().spread() == Spread.Required;
         if (set.getSpec().nodes() == 1) {
-            return isRequired ? SKEW_REQUIRED : SKEW_PREFERRED;
+            return isRequired ? LEGACY_TOPOLOGY_SPREAD_REQUIRED : LEGACY_TOPOLOGY_SPREAD_PREFERRED;
         }
         if (isRequired && canRequireSeparation(isBootstrapped, existing, placement)) {
-            return APART_REQUIRED;
+            return SEPARATE_HOSTS_REQUIRED;
         }
         Optional<SpreadRule> current = existing.stream()
                 .filter(known -> known.getMetadata().getName().equals(node))
                 .map(SpreadRule::of)
                 .findAny();
-        return current.filter(rule -> rule == SKEW_PREFERRED || (rule == SKEW_REQUIRED && isRequired))
-                .filter(_ -> !isToMove)
-                .orElse(APART_PREFERRED);
+        return current.filter(rule -> rule == LEGACY_TOPOLOGY_SPREAD_PREFERRED || (rule == LEGACY_TOPOLOGY_SPREAD_REQUIRED && isRequired))
+                .filter(_ -> !isNextToMove)
+                .orElse(SEPARATE_HOSTS_PREFERRED);
     }
 
     /**
-     * Whether it is safe to apply {@link #APART_REQUIRED}. Redis pods that share a Kubernetes node may have nowhere
+     * Whether it is safe to apply {@link #SEPARATE_HOSTS_REQUIRED}. Redis pods that share a Kubernetes node may have nowhere
      * else to go. Under the hard rule, each of them would stay Pending after a restart, and the set would eventually
      * lose its quorum. So a set in use gets the rule only once each pod has its own Kubernetes node, and then keeps it.
      */
     private static boolean canRequireSeparation(
             boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
-        return existing.stream().anyMatch(node -> of(node) == APART_REQUIRED)
-                || placement.isSpread()
-                || (!isBootstrapped && placement.sharedKubernetesNodes().isEmpty());
+        return existing.stream().anyMatch(node -> of(node) == SEPARATE_HOSTS_REQUIRED)
+                || placement.isFullySpread()
+                || (!isBootstrapped && placement.kubernetesNodesWithSeveralRedisNodes().isEmpty());
     }
 
     /** Returns the rule that a StatefulSet's pod template currently has. */
@@ -89,16 +89,16 @@ public enum SpreadRule {
                 .filter(spread -> spread.getWhenUnsatisfiable().equals(DO_NOT_SCHEDULE))
                 .findFirst();
         if (hard.isPresent()) {
-            return hard.get().getMinDomains() == null ? SKEW_REQUIRED : APART_REQUIRED;
+            return hard.get().getMinDomains() == null ? LEGACY_TOPOLOGY_SPREAD_REQUIRED : SEPARATE_HOSTS_REQUIRED;
         }
         return pod.getAffinity() == null || pod.getAffinity().getPodAntiAffinity() == null
-                ? SKEW_PREFERRED
-                : APART_PREFERRED;
+                ? LEGACY_TOPOLOGY_SPREAD_PREFERRED
+                : SEPARATE_HOSTS_PREFERRED;
     }
 
     /** Whether this rule makes the scheduler look for a different Kubernetes node after an eviction. */
     boolean separatesPods() {
-        return this == APART_PREFERRED || this == APART_REQUIRED;
+        return this == SEPARATE_HOSTS_PREFERRED || this == SEPARATE_HOSTS_REQUIRED;
     }
 
     /** Applies this rule to a pod spec that was copied from {@code redis-node.yaml}. */
@@ -108,9 +108,9 @@ public enum SpreadRule {
         TopologySpreadConstraint hostConstraint =
                 pod.getTopologySpreadConstraints().getFirst();
         switch (this) {
-            case SKEW_PREFERRED -> {}
-            case SKEW_REQUIRED -> hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
-            case APART_PREFERRED ->
+            case LEGACY_TOPOLOGY_SPREAD_PREFERRED -> {}
+            case LEGACY_TOPOLOGY_SPREAD_REQUIRED -> hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
+            case SEPARATE_HOSTS_PREFERRED ->
                 pod.setAffinity(new AffinityBuilder()
                         .withNewPodAntiAffinity()
                         .withPreferredDuringSchedulingIgnoredDuringExecution(new WeightedPodAffinityTerm(
@@ -121,7 +121,7 @@ public enum SpreadRule {
                                 MAX_AFFINITY_WEIGHT))
                         .endPodAntiAffinity()
                         .build());
-            case APART_REQUIRED -> {
+            case SEPARATE_HOSTS_REQUIRED -> {
                 hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
                 // Skew is measured against the Kubernetes node with the fewest pods. If there are fewer than minDomains
                 // Kubernetes nodes, that minimum counts as 0, so none gets a second pod.

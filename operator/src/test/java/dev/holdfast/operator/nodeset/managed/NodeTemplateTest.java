@@ -205,7 +205,7 @@ class NodeTemplateTest {
                 spec: %s
                 """.formatted(spec), RedisNodeSet.class);
         return new NodeSetResources(set, new NodeFiles("password", List.of(), "", Optional.empty()))
-                .statefulSets(false, present, _ -> SpreadRule.SKEW_PREFERRED)
+                .statefulSets(false, present, _ -> SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED)
                 .getFirst();
     }
 
@@ -214,7 +214,7 @@ class NodeTemplateTest {
     void aNodeWithStoragePreparesItsVolume(Released version) {
         RedisNodeSet set = version.object(RedisNodeSet.class, "kept");
 
-        assertThat(build(set, _ -> SpreadRule.SKEW_PREFERRED)
+        assertThat(build(set, _ -> SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED)
                         .getFirst()
                         .getSpec()
                         .getTemplate()

@@ -16,7 +16,7 @@ class PlacementTest {
         "abc, d, ''",
     })
     void aNodeMovesOnlyToAMachineWithFewerNeighbours(String machines, String target, String slots) {
-        assertThat(String.join(" ", Placements.of(machines).candidatesToMoveTo(target))
+        assertThat(String.join(" ", Placements.of(machines).redisNodesWorthMovingTo(target))
                         .replace("holdfast-data-", ""))
                 .isEqualTo(slots);
     }
