@@ -53,7 +53,7 @@ final class ReconcileThreads implements PermitReleaser {
     }
 
     @Override
-    public <T> T withoutPermit(Supplier<T> waiting) {
+    public <T> T callWithoutConcurrencyPermit(Supplier<T> waiting) {
         permits.release();
         try {
             return waiting.get();

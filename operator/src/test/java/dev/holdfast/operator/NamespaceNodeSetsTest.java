@@ -461,7 +461,7 @@ class NamespaceNodeSetsTest {
         AtomicInteger calls = new AtomicInteger();
         loops = loops(new PermitReleasingClient(redis.nodes(), new PermitReleaser() {
             @Override
-            public <T> T withoutPermit(Supplier<T> waiting) {
+            public <T> T callWithoutConcurrencyPermit(Supplier<T> waiting) {
                 T answer = waiting.get();
                 calls.incrementAndGet();
                 return answer;

@@ -36,7 +36,7 @@ final class AclCapacity {
     static List<String> namespacesThatFit(NodeFiles files, List<String> namespaces) {
         int freeBytes = MAX_SECRET_BYTES
                 - SECRET_HEADROOM_BYTES
-                - Base64.getDecoder().decode(files.functions()).length
+                - Base64.getDecoder().decode(files.functionsFileBase64()).length
                 - files.users().stream().mapToInt(AclCapacity::aclBytesReservedFor).sum();
         List<String> fitting = new ArrayList<>();
         for (String namespace : namespaces) {

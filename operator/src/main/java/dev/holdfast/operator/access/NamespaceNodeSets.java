@@ -206,7 +206,7 @@ public final class NamespaceNodeSets {
      */
     private @Nullable RedisSnapshot awaitFirstSnapshot() {
         if (latestSnapshot == null) {
-            permitReleaser.withoutPermit(() -> {
+            permitReleaser.callWithoutConcurrencyPermit(() -> {
                 try {
                     return firstSnapshotLatch.await(FIRST_SNAPSHOT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 } catch (InterruptedException _) {
@@ -252,7 +252,7 @@ public final class NamespaceNodeSets {
      * holder, which needs one after each call to Redis.
      */
     private <T> T withUserChangeLock(Supplier<T> change) {
-        permitReleaser.withoutPermit(() -> {
+        permitReleaser.callWithoutConcurrencyPermit(() -> {
             userChangeLock.lock();
             return userChangeLock;
         });
@@ -305,7 +305,7 @@ public final class NamespaceNodeSets {
         NodeFiles files = secrets.reconcileUsers(
                 set,
                 record -> record.withUsersAndFunctions(
-                        change.apply(record.users()), withCurrentFunctions(record.functions())),
+                        change.apply(record.users()), withCurrentFunctions(record.functionsFileBase64())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the

@@ -125,7 +125,7 @@ final class NodeSetSecrets {
         NodeFiles files = new NodeFiles(
                 wanted.operatorPassword(),
                 after.stream().map(SidecarPassword::user).toList(),
-                wanted.functions(),
+                wanted.functionsFileBase64(),
                 NodeSetNames.usesTls(set)
                         ? Optional.of(NodeCertificates.ensureCurrent(
                                 set, store, isCopy, trustedCaBundles(set, intact, before), now))
@@ -235,7 +235,7 @@ final class NodeSetSecrets {
      * @return whether most nodes have them now. A node that is down reads them from its files when it starts
      */
     private boolean configureRedisNodes(RedisNodeSet set, NodeFiles files) {
-        byte[] functions = Base64.getDecoder().decode(files.functions());
+        byte[] functions = Base64.getDecoder().decode(files.functionsFileBase64());
         int maxClients = RedisConfiguration.maxClients(set.getSpec());
         List<Outcome<Integer>> outcomes = redisClient.withAdminAccess(
                 set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));

@@ -228,7 +228,7 @@ final class ClaimTracker {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
         for (ReportedClaim claim : before.claims) {
-            if (!latestReports.claims.contains(claim) || !stored.hasEnded(claim.slot, claim.pod, claim.token)) {
+            if (!latestReports.claims.contains(claim) || !stored.hasTermEnded(claim.slot, claim.pod, claim.token)) {
                 confirmAtNanosBySuspectedClaim.remove(claim);
             } else if (confirmAtNanosBySuspectedClaim.computeIfAbsent(
                             claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration))

@@ -325,7 +325,7 @@ final class LockReconciliation {
         LockAdmin lockAdmin = dependencies.lockAdmin;
         String lockName = name; // Copied so that the long-lived lambda does not capture this object.
         return nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum()
-                ? nodeSet.map(it -> (pod, ttl) -> lockAdmin.markUnreachable(it, ready.nodes(), lockName, pod, ttl))
+                ? nodeSet.map(it -> (pod, ttl) -> lockAdmin.markHolderUnreachableAsync(it, ready.nodes(), lockName, pod, ttl))
                 : Optional.empty();
     }
 

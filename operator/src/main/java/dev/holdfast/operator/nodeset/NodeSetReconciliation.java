@@ -143,7 +143,7 @@ final class NodeSetReconciliation {
         List<Node> nodes =
                 found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
-        status.failureCausesByNode = found.failureCauses();
+        status.failureCausesByNode = found.failureCausesByNode();
         boolean areKeepForKeysCopied = copyKeepForKeysToRestartedNodes(nodes, files.credentials());
         if (tenants.spansAllNamespaces()) {
             takeOverStandbyQuarantineTimers(areKeepForKeysCopied);
@@ -169,7 +169,7 @@ final class NodeSetReconciliation {
         InspectionResult found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = credentialsSecret.explainLoginFailures(found);
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
-        status.failureCausesByNode = found.failureCauses();
+        status.failureCausesByNode = found.failureCausesByNode();
         if (!NodeSetNames.isDurable(set)) {
             copyKeepForKeysToRestartedNodes(nodes, credentials);
         }
@@ -224,7 +224,7 @@ final class NodeSetReconciliation {
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
         InspectionResult own = dependencies.nodeClient.inspect(set, files.credentials());
-        return new InspectionResult(tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCauses());
+        return new InspectionResult(tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCausesByNode());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */

@@ -36,7 +36,7 @@ class ClaimTrackerTest {
 
     private final LockEntriesSnapshot.LockSlots nodes = new LockEntriesSnapshot.LockSlots() {
         @Override
-        public boolean hasEnded(int slot, String pod, long token) {
+        public boolean hasTermEnded(int slot, String pod, long token) {
             return endedTokens.contains(token);
         }
 

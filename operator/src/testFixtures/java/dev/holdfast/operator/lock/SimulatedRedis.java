@@ -48,7 +48,7 @@ final class SimulatedRedis implements LockEntriesSnapshot.LockSlots {
     }
 
     @Override
-    public boolean hasEnded(int slot, String pod, long token) {
+    public boolean hasTermEnded(int slot, String pod, long token) {
         Entry entry = slots.get(slot);
         return entry == null || entry.token > token;
     }

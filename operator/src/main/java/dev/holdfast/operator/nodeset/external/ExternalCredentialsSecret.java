@@ -92,7 +92,7 @@ public final class ExternalCredentialsSecret {
      */
     public List<Node> explainLoginFailures(NodeClient.InspectionResult found) {
         return found.nodes().stream()
-                .map(node -> found.failureCauses().get(node.name()) == FailureCause.PASSWORD_REFUSED
+                .map(node -> found.failureCausesByNode().get(node.name()) == FailureCause.PASSWORD_REFUSED
                         ? new Node(
                                 node.name(),
                                 node.address(),

@@ -46,7 +46,7 @@ public final class NodeCertificates {
         Tls tls = new Tls(
                 texts,
                 stored.filter(_ -> isTrusted)
-                        .map(Tls::trustedSince)
+                        .map(Tls::distributedToSidecarsAt)
                         // Sidecars do not use the nodes before the bootstrap, so no propagation delay is needed.
                         .orElse(NodeBootstrap.isBootstrapped(set) ? now : Instant.EPOCH));
         Secret wanted = tls.toSecret(names);
@@ -62,6 +62,6 @@ public final class NodeCertificates {
      * @param propagation how long kubelets may take to deliver a changed Secret to pods
      */
     public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration propagation, Instant now) {
-        return files.tls().map(tls -> tls.trustedSince().plus(propagation)).filter(now::isBefore);
+        return files.tls().map(tls -> tls.distributedToSidecarsAt().plus(propagation)).filter(now::isBefore);
     }
 }

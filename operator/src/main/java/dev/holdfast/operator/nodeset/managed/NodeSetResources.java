@@ -107,8 +107,8 @@ public final class NodeSetResources {
                 set.getSpec(),
                 NodeSetNames.of(set),
                 new StartupFiles(
-                        files.fingerprint(),
-                        !files.functions().isEmpty(),
+                        files.restartFingerprint(),
+                        !files.functionsFileBase64().isEmpty(),
                         files.tls().isPresent()));
     }
 

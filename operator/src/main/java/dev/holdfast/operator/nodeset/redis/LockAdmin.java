@@ -65,35 +65,35 @@ public final class LockAdmin {
      * observed each lease.
      */
     public final class LockPauser {
-        private final LockBar bar;
+        private final LockBar pauseMarkers;
 
-        private LockPauser(LockBar bar) {
-            this.bar = bar;
+        private LockPauser(LockBar pauseMarkers) {
+            this.pauseMarkers = pauseMarkers;
         }
 
         /**
          * Sets pause markers on the slots that are free, and returns the resulting state.
          *
          * @param lockNodes the nodes as given in the lock file: the set itself, or a logical set on its nodes
-         * @param displaced the pods of this cluster whose leases the nodes must no longer renew
-         * @param watchFor how long to wait for releases
+         * @param podsDeniedRenewal the pods of this cluster whose leases the nodes must no longer renew
+         * @param releaseWaitTimeout how long to wait for releases
          */
         public PauseState pauseFreeSlots(
-                RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> displaced, Duration watchFor) {
+                RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> podsDeniedRenewal, Duration releaseWaitTimeout) {
             // Block the renewals of this cluster's pods only, because only a pod's own operator knows whether it would
             // keep working without the lock.
             Set<String> holders = lockNodes
                     .sharing()
-                    .map(sharing -> displaced.stream()
+                    .map(sharing -> podsDeniedRenewal.stream()
                             .map(pod -> Sharing.holder(pod, sharing.cluster()))
                             .collect(Collectors.toSet()))
-                    .orElse(displaced);
+                    .orElse(podsDeniedRenewal);
             LockBar.Survey survey;
             try {
                 survey = nodeClient.withAdminAccess(
                         set,
                         credentials.apply(set),
-                        it -> bar.advance(toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, watchFor));
+                        it -> pauseMarkers.advance(toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, releaseWaitTimeout));
             } catch (IllegalArgumentException e) {
                 // A set that was stored earlier may have an address that the current CRD would reject.
                 return new PauseState(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
@@ -151,7 +151,7 @@ public final class LockAdmin {
      * {@link UnreachableHolderNotifier#mark}. Runs asynchronously, because one of the Redis nodes is often unreachable
      * along with the pod.
      */
-    public void markUnreachable(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
+    public void markHolderUnreachableAsync(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()

@@ -19,7 +19,7 @@ public final class LockEntriesSnapshot {
     public interface LockSlots {
 
         /** Whether the pod's term with this fencing token has ended. See {@link LockEntries#hasEnded}. */
-        boolean hasEnded(int slot, String pod, long token);
+        boolean hasTermEnded(int slot, String pod, long token);
 
         /** Returns the lease that is stored for a slot. Its holder may no longer be running. */
         Optional<StoredLease> lease(int slot);
@@ -44,7 +44,7 @@ public final class LockEntriesSnapshot {
         }
         return Optional.of(new LockSlots() {
             @Override
-            public boolean hasEnded(int slot, String pod, long token) {
+            public boolean hasTermEnded(int slot, String pod, long token) {
                 return entries.hasEnded(uid, lock, slot, pod, token);
             }
 

@@ -59,13 +59,13 @@ public interface NodeClient {
      * two minutes after the last call.
      *
      * @param uids the sets on which a node does not vote: this set itself, or logical sets on its nodes
-     * @param early returns the policy that may end a set's quarantine early, by UID
+     * @param earlyEndPolicies returns the policy that may end a set's quarantine early, by UID
      * @return the expected time of a quorum for each set that lacks one, by UID
      */
     Map<String, Instant> watchQuarantine(
             RedisNodeSet set,
             Set<String> uids,
-            Function<String, Optional<EarlyAdmission>> early,
+            Function<String, Optional<EarlyAdmission>> earlyEndPolicies,
             Credentials credentials);
 
     /**
@@ -81,9 +81,9 @@ public interface NodeClient {
      * The result of querying the Redis nodes of a set.
      *
      * @param nodes the state of each node, in the order of the set
-     * @param failureCauses the classified reason why a node does not vote, by node name; most failures have no entry
+     * @param failureCausesByNode the classified reason why a node does not vote, by node name; most failures have no entry
      */
-    record InspectionResult(List<Node> nodes, Map<String, FailureCause> failureCauses) {}
+    record InspectionResult(List<Node> nodes, Map<String, FailureCause> failureCausesByNode) {}
 
     /**
      * The operator's credentials for the Redis nodes of a set.
@@ -106,7 +106,7 @@ public interface NodeClient {
      * Runs a blocking call without the caller's concurrency permit, so that other reconciliations can run meanwhile.
      */
     interface PermitReleaser {
-        <T> T withoutPermit(Supplier<T> waiting);
+        <T> T callWithoutConcurrencyPermit(Supplier<T> waiting);
     }
 
     /**
@@ -117,17 +117,17 @@ public interface NodeClient {
 
         @Override
         public Optional<String> bootstrap(RedisNodeSet set, Credentials credentials) {
-            return permitReleaser.withoutPermit(() -> delegate.bootstrap(set, credentials));
+            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.bootstrap(set, credentials));
         }
 
         @Override
         public InspectionResult inspect(RedisNodeSet set, Credentials credentials) {
-            return permitReleaser.withoutPermit(() -> delegate.inspect(set, credentials));
+            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.inspect(set, credentials));
         }
 
         @Override
         public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-            return permitReleaser.withoutPermit(() -> delegate.withAdminAccess(set, operator, work));
+            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.withAdminAccess(set, operator, work));
         }
 
         /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
@@ -141,9 +141,9 @@ public interface NodeClient {
         public Map<String, Instant> watchQuarantine(
                 RedisNodeSet set,
                 Set<String> uids,
-                Function<String, Optional<EarlyAdmission>> early,
+                Function<String, Optional<EarlyAdmission>> earlyEndPolicies,
                 Credentials credentials) {
-            return delegate.watchQuarantine(set, uids, early, credentials);
+            return delegate.watchQuarantine(set, uids, earlyEndPolicies, credentials);
         }
 
         @Override

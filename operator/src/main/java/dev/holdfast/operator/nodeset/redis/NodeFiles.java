@@ -23,10 +23,10 @@ import java.util.TreeMap;
  *
  * @param operatorPassword the password of the operator's own ACL user
  * @param users all other ACL users
- * @param functions the file with the nodes' functions, in Base64; empty if sidecars send scripts
+ * @param functionsFileBase64 the file with the nodes' functions, in Base64; empty if sidecars send scripts
  * @param tls the CA and the nodes' certificate, if the nodes use TLS
  */
-public record NodeFiles(String operatorPassword, List<NodeUser> users, String functions, Optional<Tls> tls) {
+public record NodeFiles(String operatorPassword, List<NodeUser> users, String functionsFileBase64, Optional<Tls> tls) {
 
     public static final String CA_FILE = SidecarFiles.NODE_AUTHORITY;
     public static final String ACL_FILE = "users.acl";
@@ -49,9 +49,9 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * The TLS certificates and private keys of a node set.
      *
      * @param pemFiles the PEM contents by file name: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
-     * @param trustedSince since when the Secrets of all sidecars have contained these CAs
+     * @param distributedToSidecarsAt since when the Secrets of all sidecars have contained these CAs
      */
-    public record Tls(Map<String, String> pemFiles, Instant trustedSince) {
+    public record Tls(Map<String, String> pemFiles, Instant distributedToSidecarsAt) {
         public Tls {
             pemFiles = Map.copyOf(pemFiles);
         }
@@ -72,7 +72,7 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
         public Secret toSecret(NodeSetNames names) {
             return SecretStore.secretBuilder(names.setName(), names.namespace(), names.tlsSecretName(), pemFiles)
                     .editMetadata()
-                    .addToAnnotations(TRUSTED_SINCE_ANNOTATION, trustedSince.toString())
+                    .addToAnnotations(TRUSTED_SINCE_ANNOTATION, distributedToSidecarsAt.toString())
                     .endMetadata()
                     .build();
         }
@@ -80,7 +80,7 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
         /** Omits the private keys, so that they are never logged. */
         @Override
         public String toString() {
-            return "Tls[" + trustedSince + ']';
+            return "Tls[" + distributedToSidecarsAt + ']';
         }
     }
 
@@ -127,8 +127,8 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
                         NodeUser.file(allUsers()),
                         RedisConfiguration.FILE_NAME,
                         RedisConfiguration.render(set.getSpec())));
-        if (!functions.isEmpty()) {
-            secret.addToData(FUNCTIONS_FILE, functions);
+        if (!functionsFileBase64.isEmpty()) {
+            secret.addToData(FUNCTIONS_FILE, functionsFileBase64);
         }
         // Keep a copy of the CA in case the certificate Secret is lost. Redis does not read it.
         tls.ifPresent(files -> secret.addToData(CA_FILE, SecretStore.encodeBase64(files.caBundle())));
@@ -166,7 +166,7 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * Returns a hash of the operator's password and the server certificate, which a running Redis node cannot reload. A
      * change triggers a rolling update.
      */
-    public String fingerprint() {
+    public String restartFingerprint() {
         return NodeUser.hash(operatorPassword
                 + tls.map(files -> files.pemFiles().get(CERTIFICATE_FILE)).orElse(""));
     }

@@ -33,7 +33,7 @@ public final class RedisConfiguration {
      * How many client pods one additional MiB of memory supports. A connection takes 40 kB, and a pod's previous
      * connection may still be open.
      */
-    private static final int PODS_PER_MEBIBYTE = 10;
+    private static final int CLIENT_PODS_PER_MEBIBYTE = 10;
 
     /**
      * Connections to allow for each client pod. A sidecar uses one, but when it reconnects, Redis may not have noticed
@@ -82,7 +82,7 @@ public final class RedisConfiguration {
 
     /** Returns the resource limits of the Redis container. */
     public static Map<String, Quantity> resourceLimits(RedisNodeSetSpec spec) {
-        String memory = BASE_MEMORY_MIB + spec.pods() / PODS_PER_MEBIBYTE + "Mi";
+        String memory = BASE_MEMORY_MIB + spec.pods() / CLIENT_PODS_PER_MEBIBYTE + "Mi";
         return mergeQuantities(Map.of("memory", memory), spec.resources().limits());
     }
 

@@ -166,12 +166,12 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
             return uids.isEmpty() && !quarantineMonitors.containsKey(nodes)
                     ? Map.of()
                     : quarantineMonitors
-                            .computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
+                            .computeIfAbsent(nodes, _ -> newQuarantineMonitor(set, credentials))
                             .watch(uids, early);
         }
     }
 
-    private SharedQuarantine newQuarantine(RedisNodeSet set, Credentials credentials) {
+    private SharedQuarantine newQuarantineMonitor(RedisNodeSet set, Credentials credentials) {
         IntConsumer count = set.getSpec().external() == null ? clockBasedRecoveries::add : _ -> {};
         return new SharedQuarantine(toEngineNodeSet(set, credentials), resolver.resolverFor(set), count);
     }

@@ -48,6 +48,6 @@ class NodeFilesTest {
             assertThat(user.name()).isEqualTo("ns:fresh");
             assertThat(user.passwordHashes()).containsExactly(NodeUser.hash("fixture-password-1"));
         });
-        assertThat(files.functions()).isEqualTo(stored.getData().get("functions.rdb"));
+        assertThat(files.functionsFileBase64()).isEqualTo(stored.getData().get("functions.rdb"));
     }
 }

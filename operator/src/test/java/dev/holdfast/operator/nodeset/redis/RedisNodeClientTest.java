@@ -223,7 +223,7 @@ class RedisNodeClientTest {
                     .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
             NodeClient.InspectionResult found = nodes.inspect(set, Credentials.NONE);
             Node several = found.nodes().getFirst();
-            assertThat(found.failureCauses()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);
+            assertThat(found.failureCausesByNode()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);
             assertThat(several.state()).isEqualTo(State.Quarantined);
             assertThat(several.reason()).startsWith("its address leads to several servers");
         }
