@@ -40,7 +40,7 @@ final class Ownership {
      * Like {@link #isExpectedOwner}, but accepts any name if the owner is a lock. Users choose the name of a lock's Service, and
      * so of its EndpointSlices.
      */
-    static boolean isExpectedOwnerOrLock(JsonNode owner, JsonNode resource) {
+    static boolean isExpectedOwnerOrAnyLock(JsonNode owner, JsonNode resource) {
         return isLock(owner) || isExpectedOwner(owner, resource);
     }
 
@@ -74,7 +74,7 @@ final class Ownership {
                         && label(service, "app.kubernetes.io/component").equals("holder"));
     }
 
-    static boolean isOrphanedSlice(JsonNode slice) {
+    static boolean isOrphanedEndpointSlice(JsonNode slice) {
         return isOrphan(slice, Labels.LOCK_APP_NAME)
                 && label(slice, "endpointslice.kubernetes.io/managed-by").equals("holdfast.dev");
     }
@@ -111,7 +111,7 @@ final class Ownership {
      * Whether this is a namespace's credentials Secret for the cluster's Redis. It has no owner, because the cluster's
      * node set is in another namespace.
      */
-    static boolean isClusterCredentials(JsonNode secret) {
+    static boolean isClusterRedisCredentialsSecret(JsonNode secret) {
         return name(secret).equals(PodContract.CLUSTER_CREDENTIALS);
     }
 

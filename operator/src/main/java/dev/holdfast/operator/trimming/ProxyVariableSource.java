@@ -34,10 +34,10 @@ public enum ProxyVariableSource {
     /** Validates the object's name to prevent path traversal, because users choose it. */
     private static final Pattern VALID_NAME_PATTERN = Pattern.compile("[a-z0-9][-.a-z0-9]{0,252}");
 
-    private final String plural;
+    private final String pluralResourceName;
 
-    ProxyVariableSource(String plural) {
-        this.plural = plural;
+    ProxyVariableSource(String pluralResourceName) {
+        this.pluralResourceName = pluralResourceName;
     }
 
     /** Whether this key is one of the proxy variables that are kept. */
@@ -56,7 +56,7 @@ public enum ProxyVariableSource {
         if (!VALID_NAME_PATTERN.matcher(name).matches()) {
             return Optional.empty();
         }
-        String path = "/api/v1/namespaces/" + URLEncoder.encode(namespace, UTF_8) + '/' + plural + '/' + name;
+        String path = "/api/v1/namespaces/" + URLEncoder.encode(namespace, UTF_8) + '/' + pluralResourceName + '/' + name;
         return Optional.ofNullable(client.raw(path + '?' + QUERY_PARAMETER)).map(json -> {
             Map<String, String> data = this == SECRET
                     ? client.getKubernetesSerialization()

@@ -37,7 +37,7 @@ final class ResponseTrimmer {
     private final CharsetDecoder decoder = UTF_8.newDecoder().onMalformedInput(CodingErrorAction.REPLACE);
 
     /** The leading bytes of a UTF-8 character whose remaining bytes have not arrived yet. */
-    private ByteBuffer undecoded = ByteBuffer.allocate(0);
+    private ByteBuffer incompleteUtf8Bytes = ByteBuffer.allocate(0);
 
     private ResponseTrimmer(Shape shape, UnaryOperator<ObjectNode> edit) {
         this.tree = new TrimmedTreeBuilder(
@@ -46,7 +46,7 @@ final class ResponseTrimmer {
     }
 
     static ResponseTrimmer forErrorResponse() {
-        return new ResponseTrimmer(TrimRules.ERROR_RESPONSE, UnaryOperator.identity());
+        return new ResponseTrimmer(TrimRules.ERROR_RESPONSE_SHAPE, UnaryOperator.identity());
     }
 
     /** Returns the trimmer for a successful response to this request. Empty if the response is not trimmed. */
@@ -60,7 +60,7 @@ final class ResponseTrimmer {
         boolean isRead = method.equals("GET");
         boolean isSingleObject = path.group("name") != null;
         if (query.contains(ProxyVariableSource.QUERY_PARAMETER)) {
-            return Optional.of(new ResponseTrimmer(TrimRules.PROXY_VARIABLES, UnaryOperator.identity()));
+            return Optional.of(new ResponseTrimmer(TrimRules.PROXY_VARIABLES_SHAPE, UnaryOperator.identity()));
         }
         if (isRead && isSingleObject && path.group("plural").equals("secrets")) {
             // A request without a SecretView parameter reads a Secret in the operator's own namespace, so its response
@@ -123,16 +123,16 @@ final class ResponseTrimmer {
 
     /** Like {@link #read(CharSequence)}, for a chunk of UTF-8 bytes. */
     String read(ByteBuffer chunk) {
-        undecoded = ByteBuffer.allocate(undecoded.remaining() + chunk.remaining())
-                .put(undecoded)
+        incompleteUtf8Bytes = ByteBuffer.allocate(incompleteUtf8Bytes.remaining() + chunk.remaining())
+                .put(incompleteUtf8Bytes)
                 .put(chunk)
                 .flip();
-        CharBuffer text = CharBuffer.allocate(undecoded.remaining());
-        decoder.decode(undecoded, text, false);
+        CharBuffer text = CharBuffer.allocate(incompleteUtf8Bytes.remaining());
+        decoder.decode(incompleteUtf8Bytes, text, false);
         return read(text.flip().toString());
     }
 
-    boolean isUnfinished() {
-        return tree.isUnfinished();
+    boolean hasIncompleteDocument() {
+        return tree.hasIncompleteDocument();
     }
 }

@@ -40,7 +40,7 @@ sealed interface Shape {
 
     record AnyValue() implements Shape {}
 
-    record Scalar(int maxChars, boolean keepsPrefix) implements Shape {}
+    record Scalar(int maxChars, boolean truncatesInsteadOfDropping) implements Shape {}
 
     /**
      * The shape of a JSON object.

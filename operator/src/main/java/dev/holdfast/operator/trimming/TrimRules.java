@@ -53,7 +53,7 @@ final class TrimRules {
     /** A short scalar, such as a number, a timestamp, a uid or a label value. */
     private static final Shape SHORT_SCALAR = scalar(64);
 
-    private static final Shape OBJECT_NAME = scalar(320);
+    private static final Shape OBJECT_NAME_SHAPE = scalar(320);
 
     /**
      * The fields of a Kubernetes {@code Status} object, which is the response to a rejected request and to some
@@ -64,14 +64,14 @@ final class TrimRules {
             .with(stringPrefix(4 * KIB), "message")
             .with(ANY_VALUE, "details");
 
-    static final Resource ERROR_RESPONSE = new Resource(API_STATUS_FIELDS, 4 * KIB, (_, _) -> {});
+    static final Resource ERROR_RESPONSE_SHAPE = new Resource(API_STATUS_FIELDS, 4 * KIB, (_, _) -> {});
 
     private static final Pattern HOLDFAST_KEY_PATTERN = Pattern.compile("([\\w-]+\\.)?holdfast\\.dev/.+");
 
     /** The operator's field managers. The SDK applies objects under the names of its controllers. */
     private static final Set<String> OPERATOR_FIELD_MANAGERS = Set.of("distributedlock", "redisnodeset");
 
-    private static final Fields IDENTITY_FIELDS = fields().with(OBJECT_NAME, "name")
+    private static final Fields IDENTITY_FIELDS = fields().with(OBJECT_NAME_SHAPE, "name")
             .with(
                     SHORT_SCALAR,
                     "namespace",
@@ -81,17 +81,17 @@ final class TrimRules {
                     "creationTimestamp",
                     "deletionTimestamp");
 
-    private static final Fields OWNER_REFERENCE_FIELDS = fields().with(OBJECT_NAME, "name")
+    private static final Fields OWNER_REFERENCE_FIELDS = fields().with(OBJECT_NAME_SHAPE, "name")
             .with(SHORT_SCALAR, "apiVersion", "kind", "uid", "controller", "blockOwnerDeletion");
 
     private static final Shape CONTROLLER_OWNER_ONLY = items(1, OWNER_REFERENCE_FIELDS)
             .where((owner, _) -> owner.path("controller").asBoolean());
 
-    private static final Fields HOLDFAST_KEYS = fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
+    private static final Fields HOLDFAST_PREFIXED_FIELDS = fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
 
-    private static final Fields KEPT_ANNOTATIONS = HOLDFAST_KEYS
+    private static final Fields KEPT_ANNOTATIONS = HOLDFAST_PREFIXED_FIELDS
             .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
-            .with(OBJECT_NAME, "holdfast.dev/older-sidecar")
+            .with(OBJECT_NAME_SHAPE, "holdfast.dev/older-sidecar")
             .with(
                     SHORT_SCALAR,
                     "holdfast.dev/password-since",
@@ -99,7 +99,7 @@ final class TrimRules {
                     "holdfast.dev/moves",
                     "holdfast.dev/longest-lease");
 
-    private static final Fields KEPT_LABELS = HOLDFAST_KEYS.with(
+    private static final Fields KEPT_LABELS = HOLDFAST_PREFIXED_FIELDS.with(
             SHORT_SCALAR,
             Labels.MANAGED_BY,
             Labels.NODE_SET,
@@ -133,7 +133,7 @@ final class TrimRules {
      * Keeps only the proxy variables of a ConfigMap or Secret. A proxy's address is cut to its first characters,
      * because it may contain a password, and only its presence matters.
      */
-    static final Resource PROXY_VARIABLES = new Resource(
+    static final Resource PROXY_VARIABLES_SHAPE = new Resource(
             API_STATUS_FIELDS.with(
                     fields().with(stringPrefix(4), ProxyVariableSource.PROXY_VARIABLES.toArray(String[]::new))
                             .with(stringPrefix(8 * KIB), ProxyVariableSource.NO_PROXY_VARIABLES.toArray(String[]::new)),
@@ -150,7 +150,7 @@ final class TrimRules {
      */
     private static final int MAX_POD_LABELS = 64;
 
-    private static final Map<String, KindRule> RULES_BY_PLURAL = Map.ofEntries(
+    private static final Map<String, KindRule> RULES_BY_RESOURCE_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new KindRule(lockShape(), _ -> true)),
             Map.entry(
                     "redisnodesets",
@@ -160,18 +160,18 @@ final class TrimRules {
                     "secrets",
                     new KindRule(
                                     CACHED_SECRET_SHAPE,
-                                    it -> Ownership.hasOwner(it) || Ownership.isClusterCredentials(it))
+                                    it -> Ownership.hasOwner(it) || Ownership.isClusterRedisCredentialsSecret(it))
                             .alsoCaching(Ownership::isOrphanedLockObject)),
             Map.entry("services", serviceRule().alsoCaching(Ownership::isOrphanedService)),
             Map.entry(
                     "endpointslices",
                     serverSideApplyRule(
-                                    Ownership::isExpectedOwnerOrLock,
+                                    Ownership::isExpectedOwnerOrAnyLock,
                                     API_STATUS_FIELDS
                                             .with(SHORT_SCALAR, "addressType")
                                             .with(ANY_VALUE, "endpoints", "ports"),
                                     16 * KIB)
-                            .alsoCaching(Ownership::isOrphanedSlice)),
+                            .alsoCaching(Ownership::isOrphanedEndpointSlice)),
             Map.entry(
                     "rolebindings",
                     serverSideApplyRule(
@@ -217,7 +217,7 @@ final class TrimRules {
      * objects are not trimmed.
      */
     static Optional<KindRule> of(String plural) {
-        return Optional.ofNullable(RULES_BY_PLURAL.get(plural));
+        return Optional.ofNullable(RULES_BY_RESOURCE_PLURAL.get(plural));
     }
 
     static Resource of(SecretView view) {
@@ -273,8 +273,8 @@ final class TrimRules {
                         SHORT_SCALAR, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(stringPrefix(8 * KIB), "message");
         Fields holder =
-                fields().with(OBJECT_NAME, "pod").with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
-        Fields term = fields().with(OBJECT_NAME, "pod", "message")
+                fields().with(OBJECT_NAME_SHAPE, "pod").with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
+        Fields term = fields().with(OBJECT_NAME_SHAPE, "pod", "message")
                 .with(SHORT_SCALAR, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
                 .with(items(DistributedLockStatus.LONGEST_HISTORY, term), "history")
@@ -282,13 +282,13 @@ final class TrimRules {
                 .with(holder, "holder")
                 .with(fields().with(scalar(2 * KIB), "request").with(SHORT_SCALAR, "fencingToken"), "handOver")
                 .with(items(1000, holder), "holders")
-                .with(items(DistributedLockStatus.MOST_DEGRADED_PODS, OBJECT_NAME), "degradedPods")
+                .with(items(DistributedLockStatus.MOST_DEGRADED_PODS, OBJECT_NAME_SHAPE), "degradedPods")
                 .andOtherFields();
         // Keep all of Holdfast's annotations, because a change of any of them triggers the reconciliation of a node
         // set.
-        Shape annotations = HOLDFAST_KEYS
+        Shape annotations = HOLDFAST_PREFIXED_FIELDS
                 .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
-                .with(OBJECT_NAME, "holdfast.dev/applied")
+                .with(OBJECT_NAME_SHAPE, "holdfast.dev/applied")
                 .with(stringPrefix(2 * KIB), PodContract.HAND_OVER_ANNOTATION)
                 .with(SHORT_SCALAR, PodContract.THIS_CLUSTER_ONLY_ANNOTATION, "holdfast.dev/replaces-cluster");
         Shape labels = fields().with(SHORT_SCALAR, PodContract.NODES_LABEL);
@@ -314,7 +314,7 @@ final class TrimRules {
                 Map.of(),
                 (key, pod) -> pod.at("/metadata/labels").size() < MAX_POD_LABELS
                         ? SHORT_SCALAR
-                        : HOLDFAST_KEYS.shapeOf(key, pod));
+                        : HOLDFAST_PREFIXED_FIELDS.shapeOf(key, pod));
         Fields metadata = IDENTITY_FIELDS
                 .with(CONTROLLER_OWNER_ONLY, "ownerReferences")
                 .with(
@@ -322,7 +322,7 @@ final class TrimRules {
                                 SHORT_SCALAR, Labels.NODE_SET, Labels.EXCLUDE_FROM_BACKUP, "controller-revision-hash"),
                         "labels")
                 .with(
-                        HOLDFAST_KEYS
+                        HOLDFAST_PREFIXED_FIELDS
                                 .with(
                                         scalar(8 * KIB),
                                         PodContract.LOCKS_ANNOTATION,
@@ -342,9 +342,9 @@ final class TrimRules {
                 .where((gate, _) -> isHoldfastCondition(gate.path("conditionType")));
         Shape initContainers = items(
                         11,
-                        fields().with(ports, "ports").with(SHORT_SCALAR, "name").with(OBJECT_NAME, "image"))
+                        fields().with(ports, "ports").with(SHORT_SCALAR, "name").with(OBJECT_NAME_SHAPE, "image"))
                 .where((container, _) -> !container.path("ports").isEmpty() || isSidecar(container));
-        Fields spec = fields().with(OBJECT_NAME, "nodeName", "serviceAccountName")
+        Fields spec = fields().with(OBJECT_NAME_SHAPE, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
                 .with(items(1, fields().with(stringPrefix(64), "name")), "schedulingGates")
                 .with(containers, "containers")
@@ -457,7 +457,7 @@ final class TrimRules {
 
     private static Resource secretShape() {
         Shape owner = items(1, OWNER_REFERENCE_FIELDS)
-                .where((it, secret) -> Ownership.isExpectedOwner(it, secret) || Ownership.isClusterCredentials(secret));
+                .where((it, secret) -> Ownership.isExpectedOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
         // Truncate an oversized lock configuration instead of dropping it. If it seemed absent, the operator could move
         // the lock to other Redis nodes while pods still use the old ones. The truncated text names no Redis nodes, so
         // the lock instead waits until its pods are gone.
@@ -473,7 +473,7 @@ final class TrimRules {
         return new Resource(
                 API_STATUS_FIELDS
                         .with(metadataFields(owner), "metadata")
-                        .with(OBJECT_NAME, "type", "immutable")
+                        .with(OBJECT_NAME_SHAPE, "type", "immutable")
                         .with(data, "data"),
                 2 * KIB,
                 markIfTruncated("data"));
@@ -488,7 +488,7 @@ final class TrimRules {
                 (key, service) ->
                         (Ownership.hasRedisNodeName(service) ? ofNode : KEPT_ANNOTATIONS).shapeOf(key, service));
         Resource shape = serverSideApplyRule(
-                        Ownership::isExpectedOwnerOrLock,
+                        Ownership::isExpectedOwnerOrAnyLock,
                         API_STATUS_FIELDS.with(ANY_VALUE, "spec"),
                         KEPT_LABELS,
                         annotations,
@@ -517,11 +517,11 @@ final class TrimRules {
     private static Fields statefulSetFields() {
         Fields spread =
                 fields().with(SHORT_SCALAR, "whenUnsatisfiable", "minDomains").andOtherFields();
-        Fields pod = keepingPath(fields().andOtherFields(), "affinity", "podAntiAffinity")
+        Fields pod = shapeAlwaysKeepingPath(fields().andOtherFields(), "affinity", "podAntiAffinity")
                 .with(items(8, spread), "topologySpreadConstraints");
-        Fields claim = keepingPath(SHORT_SCALAR, "spec", "resources", "requests", "storage");
+        Fields claim = shapeAlwaysKeepingPath(SHORT_SCALAR, "spec", "resources", "requests", "storage");
         return API_STATUS_FIELDS
-                .with(keepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
+                .with(shapeAlwaysKeepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
                 .with(
                         fields().with(
                                         SHORT_SCALAR,
@@ -529,7 +529,7 @@ final class TrimRules {
                                         "replicas",
                                         "readyReplicas",
                                         "updatedReplicas")
-                                .with(OBJECT_NAME, "updateRevision"),
+                                .with(OBJECT_NAME_SHAPE, "updateRevision"),
                         "status");
     }
 
@@ -537,9 +537,9 @@ final class TrimRules {
      * Returns the shape of nested objects that always keeps the value at this path, and all other fields as far as the
      * size budget allows.
      */
-    private static Fields keepingPath(Shape value, String name, String... names) {
+    private static Fields shapeAlwaysKeepingPath(Shape value, String name, String... names) {
         Shape inner =
-                names.length == 0 ? value : keepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
+                names.length == 0 ? value : shapeAlwaysKeepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
         return fields().with(inner, name).andOtherFields();
     }
 
@@ -549,14 +549,14 @@ final class TrimRules {
                         IDENTITY_FIELDS.with(
                                 fields().with(SHORT_SCALAR, Labels.MANAGED_BY, Labels.EXCLUDE_FROM_BACKUP), "labels"),
                         "metadata")
-                .with(fields().with(OBJECT_NAME, "volumeName"), "spec");
+                .with(fields().with(OBJECT_NAME_SHAPE, "volumeName"), "spec");
     }
 
     private static Fields eventFields() {
         return API_STATUS_FIELDS
                 .with(IDENTITY_FIELDS, "metadata")
                 .with(SHORT_SCALAR, "lastTimestamp")
-                .with(fields().with(SHORT_SCALAR, "kind", "uid").with(OBJECT_NAME, "name"), "involvedObject");
+                .with(fields().with(SHORT_SCALAR, "kind", "uid").with(OBJECT_NAME_SHAPE, "name"), "involvedObject");
     }
 
     private static Fields limitRangeFields() {

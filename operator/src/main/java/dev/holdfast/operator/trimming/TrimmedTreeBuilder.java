@@ -34,7 +34,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
      * Length limit of a string where the shape expects an object, such as the field {@code status} of an error
      * response.
      */
-    private static final int MAX_UNEXPECTED_STRING_CHARS = 64;
+    private static final int MAX_STRING_CHARS_IF_OBJECT_EXPECTED = 64;
 
     private static final JsonNodeFactory NODE_FACTORY = JsonNodeFactory.instance;
 
@@ -71,7 +71,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
     }
 
     /** Whether a document has begun but is not complete. */
-    boolean isUnfinished() {
+    boolean hasIncompleteDocument() {
         return !openContainers.isEmpty();
     }
 
@@ -127,7 +127,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
             case null -> 0;
             case Scalar scalar -> scalar.maxChars();
             case AnyValue _ -> remainingBudgetBytes;
-            default -> MAX_UNEXPECTED_STRING_CHARS;
+            default -> MAX_STRING_CHARS_IF_OBJECT_EXPECTED;
         };
     }
 
@@ -140,7 +140,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
             onFieldName(prefix, size);
         } else if (nextShape == null
                 || size <= maxStringChars()
-                || (nextShape instanceof Scalar scalar && scalar.keepsPrefix())) {
+                || (nextShape instanceof Scalar scalar && scalar.truncatesInsteadOfDropping())) {
             onValue(NODE_FACTORY.textNode(prefix), size);
         } else {
             truncatedFields.add(topLevelField);

@@ -60,7 +60,7 @@ final class TrimmingBodySubscriber<T> implements BodySubscriber<T> {
 
     @Override
     public void onComplete() {
-        if (trimmer.isUnfinished()) {
+        if (trimmer.hasIncompleteDocument()) {
             // Fail the response, because an empty body would be taken for an object that does not exist.
             delegate.onError(new IOException("the answer ends within an object"));
         } else {

@@ -122,11 +122,11 @@ final class TrimmingHttpClient extends HttpClient {
         return delegate.executor();
     }
 
-    record TrimmingBuilder(Builder delegate, WatchTracker watches) implements Builder {
+    record TrimmingBuilder(Builder delegate, WatchTracker watchTracker) implements Builder {
 
         @Override
         public HttpClient build() {
-            return new TrimmingHttpClient(delegate.build(), watches);
+            return new TrimmingHttpClient(delegate.build(), watchTracker);
         }
 
         @Override

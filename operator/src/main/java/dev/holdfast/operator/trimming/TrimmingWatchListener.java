@@ -55,7 +55,7 @@ final class TrimmingWatchListener implements WebSocket.Listener {
     }
 
     /** Builds WebSockets that are pinged, and whose events are trimmed. */
-    record Builder(WebSocket.Builder delegateBuilder, WatchTracker watches) implements WebSocket.Builder {
+    record Builder(WebSocket.Builder delegateBuilder, WatchTracker watchTracker) implements WebSocket.Builder {
 
         @Override
         public CompletableFuture<WebSocket> buildAsync(URI uri, WebSocket.Listener delegate) {
@@ -65,7 +65,7 @@ final class TrimmingWatchListener implements WebSocket.Listener {
                     ResponseTrimmer.forRequest("GET", uri)
                             .<WebSocket.Listener>map(trimmer -> new TrimmingWatchListener(trimmer, delegate))
                             .orElse(delegate),
-                    watches);
+                    watchTracker);
         }
 
         @Override

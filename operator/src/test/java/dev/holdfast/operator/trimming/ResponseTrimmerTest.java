@@ -354,7 +354,7 @@ class ResponseTrimmerTest {
 
         for (byte next : set.getBytes(UTF_8)) {
             read.append(trimmer.read(ByteBuffer.wrap(new byte[] {next})));
-            assertThat(trimmer.isUnfinished()).isEqualTo(read.isEmpty());
+            assertThat(trimmer.hasIncompleteDocument()).isEqualTo(read.isEmpty());
         }
 
         assertThat(JSON.readTree(read.toString())).isEqualTo(JSON.readTree(set));
