@@ -37,7 +37,7 @@ public final class WatchTracker {
      * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
      * stop the routing.
      */
-    private static final Pattern ROUTING_WATCH_PATHS =
+    private static final Pattern HOLDER_ROUTING_WATCH_PATHS =
             Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
 
     private final LongSupplier nanoClock;
@@ -54,8 +54,8 @@ public final class WatchTracker {
         private final String path;
         private final BooleanSupplier isOpen;
         private final Runnable ping;
-        private long confirmedUpToNanos = nowNanos();
-        private long catchUpEndNanos = confirmedUpToNanos;
+        private long eventsDeliveredUpToNanos = nowNanos();
+        private long catchUpEndNanos = eventsDeliveredUpToNanos;
 
         private TrackedWatch(String path, BooleanSupplier isOpen, Runnable ping) {
             this.path = path;
@@ -64,15 +64,15 @@ public final class WatchTracker {
         }
 
         private boolean isStale() {
-            return nowNanos() - confirmedUpToNanos > STALENESS_THRESHOLD.toNanos();
+            return nowNanos() - eventsDeliveredUpToNanos > STALENESS_THRESHOLD.toNanos();
         }
 
         /** Records that the watch has delivered all events that the API server had sent by this time. */
         void confirmDeliveredUpTo(long timeNanos) {
             synchronized (WatchTracker.this) {
-                if (timeNanos - catchUpEndNanos >= 0 && timeNanos - confirmedUpToNanos > 0) {
+                if (timeNanos - catchUpEndNanos >= 0 && timeNanos - eventsDeliveredUpToNanos > 0) {
                     outageCount += isStale() ? 1 : 0;
-                    confirmedUpToNanos = timeNanos;
+                    eventsDeliveredUpToNanos = timeNanos;
                 }
             }
         }
@@ -94,7 +94,7 @@ public final class WatchTracker {
                 .findFirst();
         if (resumed.isPresent()) {
             watches.remove(resumed.get());
-            watch.confirmedUpToNanos = resumed.get().confirmedUpToNanos;
+            watch.eventsDeliveredUpToNanos = resumed.get().eventsDeliveredUpToNanos;
             watch.catchUpEndNanos += CATCH_UP_PERIOD.toNanos();
         }
         watches.add(watch);
@@ -122,7 +122,7 @@ public final class WatchTracker {
     /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
     public synchronized boolean areRoutingWatchesCurrent() {
         return staleWatches()
-                .noneMatch(it -> ROUTING_WATCH_PATHS.matcher(it.path).matches());
+                .noneMatch(it -> HOLDER_ROUTING_WATCH_PATHS.matcher(it.path).matches());
     }
 
     /**
@@ -131,7 +131,7 @@ public final class WatchTracker {
      */
     public synchronized boolean haveCaughtUpWith(long timeNanos) {
         return areRoutingWatchesCurrent()
-                && watches.stream().allMatch(it -> it.confirmedUpToNanos - timeNanos >= 0 || it.isStale());
+                && watches.stream().allMatch(it -> it.eventsDeliveredUpToNanos - timeNanos >= 0 || it.isStale());
     }
 
     private Stream<TrackedWatch> staleWatches() {
