@@ -122,7 +122,7 @@ final class OperatorApp implements AutoCloseable {
                         .withConfig(shortTimeoutClient.getConfiguration())
                         .withKubernetesSerialization(shortTimeoutClient.getKubernetesSerialization()),
                 redisClient,
-                config.injectionSettings().namespaces(),
+                config.injectionSettings().enabledNamespaces(),
                 new NodeSetSettings(
                         config.namespace(),
                         config.secretPropagationTimeout(),

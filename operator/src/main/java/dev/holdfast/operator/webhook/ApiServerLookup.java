@@ -32,7 +32,7 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
     private final KubernetesClient client;
     private final BiPredicate<String, String> hasPodsOnClusterNodeSet;
     private final BooleanSupplier isUpgradedInstallation;
-    private final BooleanSupplier openShift;
+    private final BooleanSupplier isOpenShift;
 
     /**
      * Creates a lookup. The last three arguments implement {@link #hasPodsOnClusterNodeSet}, {@link #isUpgradedInstallation} and
@@ -42,8 +42,8 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
             KubernetesClient client,
             BiPredicate<String, String> hasPodsOnClusterNodeSet,
             BooleanSupplier isUpgradedInstallation,
-            BooleanSupplier openShift) {
-        this.openShift = openShift;
+            BooleanSupplier isOpenShift) {
+        this.isOpenShift = isOpenShift;
         this.isUpgradedInstallation = isUpgradedInstallation;
         this.client = client;
         this.hasPodsOnClusterNodeSet = hasPodsOnClusterNodeSet;
@@ -71,7 +71,7 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
 
     @Override
     public boolean isOpenShift() {
-        return openShift.getAsBoolean();
+        return isOpenShift.getAsBoolean();
     }
 
     @Override

@@ -42,7 +42,7 @@ final class AutoCpuRequest {
      * The environment variable that records the request that this webhook chose, so that it can tell when someone else
      * has changed the request.
      */
-    private static final String MARKER_ENV_VAR = "HOLDFAST_AUTO_CPU_REQUEST";
+    private static final String AUTO_REQUEST_ENV_VAR = "HOLDFAST_AUTO_CPU_REQUEST";
 
     private AutoCpuRequest() {}
 
@@ -74,7 +74,7 @@ final class AutoCpuRequest {
                 .filter(_ ->
                         !hasRequestAnnotation(pod) && !new PodLevelResources(pod.getSpec(), CPU).hasExplicitRequest())
                 .map(request -> new ContainerBuilder(sidecar)
-                        .addToEnv(markerVariable(request))
+                        .addToEnv(autoRequestVariable(request))
                         .build())
                 .orElse(sidecar);
     }
@@ -87,7 +87,7 @@ final class AutoCpuRequest {
     static List<PatchOperation> raiseExistingRequest(Pod pod, Container sidecar, int lockMillicores) {
         Optional<Long> present =
                 Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.amountIn(it.getRequests()));
-        int markerIndex = present.map(request -> sidecar.getEnv().indexOf(markerVariable(request)))
+        int markerIndex = present.map(request -> sidecar.getEnv().indexOf(autoRequestVariable(request)))
                 .orElse(-1);
         if (markerIndex < 0 || hasRequestAnnotation(pod)) {
             return List.of();
@@ -104,7 +104,7 @@ final class AutoCpuRequest {
                 "/spec/initContainers/" + pod.getSpec().getInitContainers().indexOf(sidecar);
         List<PatchOperation> patch = new ArrayList<>();
         patch.add(new PatchOperation(path + "/resources/requests/" + CPU.resourceName, CPU.format(request)));
-        patch.add(new PatchOperation("replace", path + "/env/" + markerIndex, markerVariable(request)));
+        patch.add(new PatchOperation("replace", path + "/env/" + markerIndex, autoRequestVariable(request)));
         budget.requestIncreasePatch(request - old, 0).ifPresent(patch::add);
         return patch;
     }
@@ -129,7 +129,7 @@ final class AutoCpuRequest {
         return SidecarAnnotation.of(pod, PodContract.CPU_REQUEST_ANNOTATION).isPresent();
     }
 
-    private static EnvVar markerVariable(long request) {
-        return new EnvVar(MARKER_ENV_VAR, CPU.format(request), null);
+    private static EnvVar autoRequestVariable(long request) {
+        return new EnvVar(AUTO_REQUEST_ENV_VAR, CPU.format(request), null);
     }
 }

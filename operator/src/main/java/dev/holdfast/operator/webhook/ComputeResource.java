@@ -93,7 +93,7 @@ enum ComputeResource {
     }
 
     /** Returns this resource's entry in a LimitRange's {@code maxLimitRequestRatio}, in thousandths. */
-    Optional<Long> ratioIn(@Nullable Map<String, Quantity> list) {
+    Optional<Long> maxLimitRequestRatioIn(@Nullable Map<String, Quantity> list) {
         return quantityText(list).flatMap(text -> parseScaled(text, 3));
     }
 
@@ -101,12 +101,12 @@ enum ComputeResource {
         return Optional.ofNullable(list).map(all -> all.get(resourceName)).map(Quantity::toString);
     }
 
-    private static Optional<Long> parseScaled(String text, int digits) {
+    private static Optional<Long> parseScaled(String text, int decimalShift) {
         Matcher quantity = QUANTITY_PATTERN.matcher(text);
         if (!quantity.matches()) {
             return Optional.empty();
         }
-        BigDecimal amount = new BigDecimal(quantity.group("number")).scaleByPowerOfTen(digits);
+        BigDecimal amount = new BigDecimal(quantity.group("number")).scaleByPowerOfTen(decimalShift);
         if (quantity.group("binary") != null) {
             amount = amount.multiply(BigDecimal.valueOf(1024).pow(1 + "KMGTPE".indexOf(quantity.group("binary"))));
         } else if (quantity.group("exponent") != null) {

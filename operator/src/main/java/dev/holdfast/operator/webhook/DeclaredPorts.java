@@ -75,7 +75,7 @@ final class DeclaredPorts {
         return request == null
                 ? Stream.empty()
                 : numericPort(request.getPort())
-                        .filter(port -> !targetsSidecar(Objects.requireNonNullElse(request.getPath(), ""), port));
+                        .filter(port -> !isSidecarProbeTarget(Objects.requireNonNullElse(request.getPath(), ""), port));
     }
 
     /**
@@ -83,7 +83,7 @@ final class DeclaredPorts {
      * application's. Such a probe is either left over from {@link StopOnLoss} in a copied pod, or was written by a user
      * to call the sidecar's startup or liveness path.
      */
-    private static boolean targetsSidecar(String path, int port) {
+    private static boolean isSidecarProbeTarget(String path, int port) {
         return path.equals(ProbePaths.HELD)
                 || (port == SidecarPorts.DEFAULT_API_PORT + 1
                         && (path.startsWith(ProbePaths.STARTUP) || path.equals(ProbePaths.LIVE)));

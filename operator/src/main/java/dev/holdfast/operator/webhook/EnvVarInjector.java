@@ -47,7 +47,7 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
             // Insert HOLDFAST_URL first, so that the container's own variables can reference it. A variable can
             // reference only earlier ones.
             insert(path, 0, new EnvVar(URL_ENV_VAR, ports.url(), null), variables, patch);
-        } else if (ports.api() != SidecarPorts.DEFAULT_API_PORT) {
+        } else if (ports.apiPort() != SidecarPorts.DEFAULT_API_PORT) {
             // The sidecar is not on its default port, which the application may be using itself. If the container
             // hard-codes the default URL, correct its port.
             Matcher usual = DEFAULT_URL_PATTERN.matcher(
@@ -56,7 +56,7 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
                 patch.add(new PatchOperation(path + '/' + own + "/value", ports.url() + usual.group(1)));
             }
         }
-        for (EnvVar list : proxyBypass.variablesFor(container)) {
+        for (EnvVar list : proxyBypass.noProxyVariablesToAdd(container)) {
             // Insert the new no_proxy variable right after the existing one of the same name. Otherwise kubectl apply
             // would try to move it there, and fail because a pod's spec is immutable.
             int extended = list.getValue().contains(list.getName()) ? lastIndexOf(list.getName(), variables) : -1;

@@ -10,11 +10,11 @@ import java.util.Set;
  * @param sidecarImage the image of the sidecar
  * @param pullPolicy the sidecar's {@code imagePullPolicy}
  * @param logLevel the sidecar's {@code HOLDFAST_LOG_LEVEL}; empty for its default
- * @param resources the sidecar's requests and limits
- * @param namespaces the namespaces whose pods can get a sidecar; empty for all
+ * @param sidecarResources the sidecar's requests and limits
+ * @param enabledNamespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterNodeSet whether the cluster-wide node set is enabled, which serves locks that name no node set
  * @param resumesLeasesAfterRestart whether sidecars save their leases, to resume them after a restart
- * @param autoCpu when the CPU request is derived from the pod. The request in {@code resources} is then the minimum
+ * @param autoCpu when the CPU request is derived from the pod. The request in {@code sidecarResources} is then the minimum
  * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
  * @param pullSecrets the names of the image pull Secrets for the sidecar, in each pod's namespace
  */
@@ -22,8 +22,8 @@ public record InjectionSettings(
         String sidecarImage,
         String pullPolicy,
         String logLevel,
-        ResourceRequirements resources,
-        Set<String> namespaces,
+        ResourceRequirements sidecarResources,
+        Set<String> enabledNamespaces,
         boolean hasClusterNodeSet,
         boolean resumesLeasesAfterRestart,
         AutoCpuMode autoCpu,
@@ -41,11 +41,11 @@ public record InjectionSettings(
     }
 
     public InjectionSettings {
-        namespaces = Set.copyOf(namespaces);
+        enabledNamespaces = Set.copyOf(enabledNamespaces);
         pullSecrets = List.copyOf(pullSecrets);
     }
 
     boolean coversNamespace(String namespace) {
-        return namespaces.isEmpty() || namespaces.contains(namespace);
+        return enabledNamespaces.isEmpty() || enabledNamespaces.contains(namespace);
     }
 }

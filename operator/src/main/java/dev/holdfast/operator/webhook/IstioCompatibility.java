@@ -24,19 +24,19 @@ final class IstioCompatibility {
      * that is not needed, or if the pod sets the annotation itself.
      */
     static Optional<PatchOperation> nativeSidecarPatch(Pod pod, Container sidecar) {
-        return needsProxyFirst(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR_ANNOTATION)
+        return needsProxyToStartBeforeSidecar(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR_ANNOTATION)
                 ? Optional.of(PatchOperation.ofAnnotation(NATIVE_SIDECAR_ANNOTATION, "true"))
                 : Optional.empty();
     }
 
-    static Optional<String> classicProxyWarning(Pod pod, Container sidecar) {
-        return needsProxyFirst(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR_ANNOTATION))
+    static Optional<String> nonNativeProxyWarning(Pod pod, Container sidecar) {
+        return needsProxyToStartBeforeSidecar(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR_ANNOTATION))
                 ? Optional.of("with Istio's classic proxy, this pod never starts; remove " + NATIVE_SIDECAR_ANNOTATION
                         + ", or set " + REWRITE_PROBES_ANNOTATION + " to \"false\"")
                 : Optional.empty();
     }
 
-    private static boolean needsProxyFirst(Pod pod, Container sidecar) {
+    private static boolean needsProxyToStartBeforeSidecar(Pod pod, Container sidecar) {
         return sidecar.getStartupProbe() != null
                 && !"false".equals(annotations(pod).get(REWRITE_PROBES_ANNOTATION));
     }

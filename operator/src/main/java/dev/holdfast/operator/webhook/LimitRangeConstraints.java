@@ -36,7 +36,7 @@ record LimitRangeConstraints(
                 resource,
                 amounts(items, item -> resource.amountIn(item.getMin())).max().orElse(0),
                 minAmount(items, item -> resource.amountIn(item.getMax())).orElse(ComputeResource.UNLIMITED),
-                minAmount(items, item -> resource.ratioIn(item.getMaxLimitRequestRatio()))
+                minAmount(items, item -> resource.maxLimitRequestRatioIn(item.getMaxLimitRequestRatio()))
                         .map(ratio -> Math.max(RATIO_SCALE, ratio)),
                 minAmount(
                         items, item -> resource.amountIn(item.getDefault()).or(() -> resource.amountIn(item.getMax()))),

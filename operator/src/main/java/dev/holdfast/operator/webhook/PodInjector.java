@@ -57,8 +57,8 @@ final class PodInjector {
     }
 
     InjectionDecision decide(Pod pod, String namespace) {
-        Map<String, String> labels = orEmpty(pod.getMetadata().getLabels());
-        Map<String, String> annotations = orEmpty(pod.getMetadata().getAnnotations());
+        Map<String, String> labels = emptyIfNull(pod.getMetadata().getLabels());
+        Map<String, String> annotations = emptyIfNull(pod.getMetadata().getAnnotations());
         if (!"true".equals(labels.get(PodContract.INJECT_LABEL))) {
             return new Skip(Skip.Reason.NOT_OPTED_IN);
         }
@@ -119,7 +119,7 @@ final class PodInjector {
             PodRejections.checkLockSecretNotRestored(pod, namespace, name, configuration);
             locks.add(lock);
         }
-        String asked = orEmpty(pod.getMetadata().getAnnotations())
+        String asked = emptyIfNull(pod.getMetadata().getAnnotations())
                 .getOrDefault(PodContract.START_ANNOTATION, Start.Always.name());
         return inject(pod, namespace, PodRejections.parseStartMode(asked, locks), locks, credentials);
     }
@@ -133,7 +133,7 @@ final class PodInjector {
         Container sidecar = buildSidecar(pod, start, ports, locks);
         Optional<Container> wait = Optional.empty();
         List<PatchOperation> patch = new ArrayList<>();
-        List<String> warnings = new ArrayList<>(ports.warnings(declared));
+        List<String> warnings = new ArrayList<>(ports.portConflictWarnings(declared));
         // An existing sidecar keeps its resources, because an autoscaler's webhook may have chosen them. Only an
         // automatic CPU request is adjusted. It gets no wait container either, because its image may be too old for
         // one.
@@ -143,8 +143,8 @@ final class PodInjector {
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
             ResourceRequirements configured = isAuto
-                    ? AutoCpuRequest.withAutoRequest(pod.getSpec(), millicoresForLocks(locks), settings.resources())
-                    : settings.resources();
+                    ? AutoCpuRequest.withAutoRequest(pod.getSpec(), millicoresForLocks(locks), settings.sidecarResources())
+                    : settings.sidecarResources();
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
             if (isAuto) {
@@ -160,7 +160,7 @@ final class PodInjector {
         } else if (isAuto) {
             patch.addAll(AutoCpuRequest.raiseExistingRequest(pod, present.get(), millicoresForLocks(locks)));
         }
-        boolean waits = wait.isPresent() || WaitContainer.indexIn(pod.getSpec()).isPresent();
+        boolean waits = wait.isPresent() || WaitContainer.existingIndexIn(pod.getSpec()).isPresent();
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(locks, credentials, start));
         if (waits) {
             volumes.add(WaitContainer.startGateVolume());
@@ -178,9 +178,9 @@ final class PodInjector {
             patch.addAll(WaitContainer.startGatePatch(pod));
         }
         IstioCompatibility.nativeSidecarPatch(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
-        IstioCompatibility.classicProxyWarning(pod, sidecar).ifPresent(warnings::add);
+        IstioCompatibility.nonNativeProxyWarning(pod, sidecar).ifPresent(warnings::add);
         SidecarResources.shardCpuLimitWarning(
-                        sidecar, locks.stream().mapToInt(RequestedLock::shards).sum())
+                        sidecar, locks.stream().mapToInt(RequestedLock::shardCount).sum())
                 .ifPresent(warnings::add);
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }
@@ -191,13 +191,13 @@ final class PodInjector {
             sidecar = SidecarContainer.withKubernetesNodeName(sidecar);
         }
         if (locks.stream().noneMatch(RequestedLock::isMutex)) {
-            sidecar = SidecarContainer.withElectionJvmProfile(sidecar, countLocksAndShards(locks));
+            sidecar = SidecarContainer.withJvmOptionsForElections(sidecar, countLocksAndShards(locks));
         }
         return lookup.isOpenShift() ? SidecarContainer.forOpenShift(sidecar) : sidecar;
     }
 
     private static int countLocksAndShards(List<RequestedLock> locks) {
-        return locks.stream().mapToInt(lock -> Math.max(1, lock.shards())).sum();
+        return locks.stream().mapToInt(lock -> Math.max(1, lock.shardCount())).sum();
     }
 
     private static int millicoresForLocks(List<RequestedLock> locks) {
@@ -234,7 +234,7 @@ final class PodInjector {
         return set;
     }
 
-    private static Map<String, String> orEmpty(Map<String, String> texts) {
+    private static Map<String, String> emptyIfNull(Map<String, String> texts) {
         return Objects.requireNonNullElse(texts, Map.of());
     }
 
@@ -281,7 +281,7 @@ final class PodInjector {
             }
             String counts = locks.stream()
                     .filter(RequestedLock::isSharded)
-                    .map(lock -> lock.name() + '=' + lock.shards())
+                    .map(lock -> lock.name() + '=' + lock.shardCount())
                     .collect(Collectors.joining(","));
             if (!counts.equals(annotations.getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, ""))) {
                 patch.add(PatchOperation.ofAnnotation(PodContract.SHARD_COUNTS_ANNOTATION, counts));

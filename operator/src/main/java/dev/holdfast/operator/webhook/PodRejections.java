@@ -35,7 +35,7 @@ final class PodRejections {
     /** The length of the longest valid lock list, at 63 characters and a comma for each lock. */
     private static final int MAX_LOCK_LIST_CHARS = PodContract.MOST_LOCKS * 64;
     /** The length at which an invalid value is truncated in error messages. */
-    private static final int MAX_QUOTED_CHARS = 80;
+    private static final int MAX_QUOTED_VALUE_CHARS = 80;
 
     /**
      * The owner kinds for which a rejection message suggests {@code kubectl rollout restart}. Their controllers back
@@ -95,11 +95,11 @@ final class PodRejections {
     /**
      * Parses the {@code holdfast.dev/start} annotation, and checks that it is compatible with the modes of the locks.
      */
-    static Start parseStartMode(String asked, List<RequestedLock> locks) throws PodRejectedException {
-        Start start = Start.parse(asked)
+    static Start parseStartMode(String annotationValue, List<RequestedLock> locks) throws PodRejectedException {
+        Start start = Start.parse(annotationValue)
                 .orElseThrow(() -> new PodRejectedException(
                         Reason.BAD_START,
-                        "the annotation holdfast.dev/start is \"" + asked
+                        "the annotation holdfast.dev/start is \"" + annotationValue
                                 + "\"; write Always, Immediately or WhenHeld, or leave it out"));
         if (start == Start.WhenHeld && locks.stream().anyMatch(RequestedLock::isMutex)) {
             throw new PodRejectedException(
@@ -121,7 +121,7 @@ final class PodRejections {
      * Creates the rejection for an unusable {@code holdfast.dev/on-lost} annotation. {@link StopOnLoss} supplies the
      * reason.
      */
-    static PodRejectedException badOnLost(String why) {
+    static PodRejectedException badOnLostAnnotation(String why) {
         return new PodRejectedException(Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why);
     }
 
@@ -142,7 +142,7 @@ final class PodRejections {
     }
 
     private static String truncate(String text) {
-        return text.length() <= MAX_QUOTED_CHARS ? text : text.substring(0, MAX_QUOTED_CHARS) + "...";
+        return text.length() <= MAX_QUOTED_VALUE_CHARS ? text : text.substring(0, MAX_QUOTED_VALUE_CHARS) + "...";
     }
 
     // Checks of the pod's spec.
@@ -305,7 +305,7 @@ final class PodRejections {
      */
     static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration)
             throws PodRejectedException {
-        if (configuration.filter(secret -> isRestored(secret, namespace, lock)).isPresent()) {
+        if (configuration.filter(secret -> isRestoredFromBackup(secret, namespace, lock)).isPresent()) {
             throw new PodRejectedException(
                     Reason.RESTORED_LOCK,
                     "the Secret " + PodContract.lockObject(lock)
@@ -315,7 +315,7 @@ final class PodRejections {
         }
     }
 
-    private static boolean isRestored(Secret secret, String namespace, String lock) {
+    private static boolean isRestoredFromBackup(Secret secret, String namespace, String lock) {
         boolean isCopy = Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lock)))
                                 .get("namespace")
                         instanceof String original

@@ -31,7 +31,7 @@ final class ProxyBypass {
      * The maximum number of ConfigMaps and Secrets to read for one pod. Each read is an API call that delays the pod's
      * creation.
      */
-    private static final int MAX_SOURCES_PER_POD = 16;
+    private static final int MAX_ENV_SOURCE_READS_PER_POD = 16;
 
     /**
      * Classifies the value of a proxy variable such as {@code HTTP_PROXY}, or of a {@code NO_PROXY} list. Only a list
@@ -44,11 +44,11 @@ final class ProxyBypass {
         OTHER
     }
 
-    private record SourceKey(ProxyVariableSource kind, String name) {}
+    private record EnvSourceKey(ProxyVariableSource kind, String name) {}
 
     private final ClusterLookup lookup;
     private final String namespace;
-    private final Map<SourceKey, Optional<Map<String, String>>> variablesBySource = new HashMap<>();
+    private final Map<EnvSourceKey, Optional<Map<String, String>>> variablesBySource = new HashMap<>();
 
     ProxyBypass(ClusterLookup lookup, String namespace) {
         this.lookup = lookup;
@@ -56,11 +56,11 @@ final class ProxyBypass {
     }
 
     /** Returns the {@code no_proxy} and {@code NO_PROXY} variables to add after the container's own. May block. */
-    List<EnvVar> variablesFor(Container container) {
+    List<EnvVar> noProxyVariablesToAdd(Container container) {
         Map<String, ValueKind> known = new HashMap<>();
         boolean knowsAll = true;
         for (EnvFromSource source : container.getEnvFrom()) {
-            Optional<Map<String, String>> variables = read(source);
+            Optional<Map<String, String>> variables = readProxyVariables(source);
             variables.ifPresent(found -> found.forEach((name, value) -> known.put(name, classify(value, Map.of()))));
             knowsAll &= variables.isPresent();
         }
@@ -78,7 +78,7 @@ final class ProxyBypass {
         for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
             // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
             // one would override.
-            if (knowsAll && !isSet(list, known) && hasProxyFor(list, known)) {
+            if (knowsAll && !isSet(list, known) && hasProxyVariableInSameCase(list, known)) {
                 // Programs read only one of NO_PROXY and no_proxy. If the other one is set, the new variable copies it,
                 // so that its entries are not lost. That one already includes 127.0.0.1.
                 String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
@@ -96,7 +96,7 @@ final class ProxyBypass {
         return known.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
     }
 
-    private static boolean hasProxyFor(String list, Map<String, ValueKind> known) {
+    private static boolean hasProxyVariableInSameCase(String list, Map<String, ValueKind> known) {
         return ProxyVariableSource.PROXY_VARIABLES.stream()
                 .anyMatch(proxy -> isSet(proxy, known) && proxy.endsWith("proxy") == list.endsWith("proxy"));
     }
@@ -113,10 +113,10 @@ final class ProxyBypass {
         Optional<String> value = Optional.empty();
         if (from.getConfigMapKeyRef() != null) {
             var key = from.getConfigMapKeyRef();
-            value = read(ProxyVariableSource.CONFIG_MAP, key.getName(), key.getKey());
+            value = readProxyVariables(ProxyVariableSource.CONFIG_MAP, key.getName(), key.getKey());
         } else if (from.getSecretKeyRef() != null) {
             var key = from.getSecretKeyRef();
-            value = read(ProxyVariableSource.SECRET, key.getName(), key.getKey());
+            value = readProxyVariables(ProxyVariableSource.SECRET, key.getName(), key.getKey());
         }
         return value.map(text -> classify(text, Map.of())).orElse(ValueKind.OTHER);
     }
@@ -142,7 +142,7 @@ final class ProxyBypass {
     }
 
     /** Returns the proxy variables that an {@code envFrom} source defines, or empty if they cannot be determined. */
-    private Optional<Map<String, String>> read(EnvFromSource source) {
+    private Optional<Map<String, String>> readProxyVariables(EnvFromSource source) {
         String prefix = Objects.requireNonNullElse(source.getPrefix(), "");
         if (!prefix.isEmpty()) {
             boolean matters = Stream.concat(
@@ -153,23 +153,23 @@ final class ProxyBypass {
         }
         if (source.getConfigMapRef() != null) {
             var from = source.getConfigMapRef();
-            return read(ProxyVariableSource.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+            return readProxyVariables(ProxyVariableSource.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
         }
         var from = source.getSecretRef();
         return from == null
                 ? Optional.empty()
-                : read(ProxyVariableSource.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+                : readProxyVariables(ProxyVariableSource.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
     }
 
-    private Optional<String> read(ProxyVariableSource kind, @Nullable String name, @Nullable String key) {
+    private Optional<String> readProxyVariables(ProxyVariableSource kind, @Nullable String name, @Nullable String key) {
         return key != null && ProxyVariableSource.isProxyVariable(key)
-                ? read(kind, name, false).map(variables -> variables.get(key))
+                ? readProxyVariables(kind, name, false).map(variables -> variables.get(key))
                 : Optional.empty();
     }
 
-    private Optional<Map<String, String>> read(ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
-        SourceKey sourceKey = new SourceKey(kind, Objects.requireNonNullElse(name, ""));
-        if (variablesBySource.size() >= MAX_SOURCES_PER_POD && !variablesBySource.containsKey(sourceKey)) {
+    private Optional<Map<String, String>> readProxyVariables(ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
+        EnvSourceKey sourceKey = new EnvSourceKey(kind, Objects.requireNonNullElse(name, ""));
+        if (variablesBySource.size() >= MAX_ENV_SOURCE_READS_PER_POD && !variablesBySource.containsKey(sourceKey)) {
             return Optional.empty();
         }
         return variablesBySource

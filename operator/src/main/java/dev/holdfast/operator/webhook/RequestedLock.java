@@ -11,9 +11,9 @@ import java.util.Optional;
 /**
  * A lock that a pod lists in its {@code holdfast.dev/locks} annotation.
  *
- * @param shards the effective number of shards in mode Shards, and otherwise 0
+ * @param shardCount the effective number of shards in mode Shards, and otherwise 0
  */
-record RequestedLock(String name, DistributedLockSpec spec, int shards) {
+record RequestedLock(String name, DistributedLockSpec spec, int shardCount) {
 
     static RequestedLock of(String name, DistributedLock lock) {
         int shards = Optional.ofNullable(lock.getStatus())

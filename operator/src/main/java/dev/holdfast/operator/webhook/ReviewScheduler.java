@@ -65,11 +65,11 @@ final class ReviewScheduler {
         /** The queued reviews by client address, in round-robin order. */
         private final SequencedMap<InetAddress, Queue<PendingReview>> pendingByClient = new LinkedHashMap<>();
 
-        private int availablePermits;
+        private int freeConcurrencySlots;
         private long availableMemoryBytes;
 
         ReviewQueue(int maxConcurrent, long memoryBytes) {
-            this.availablePermits = maxConcurrent;
+            this.freeConcurrencySlots = maxConcurrent;
             this.availableMemoryBytes = memoryBytes;
         }
 
@@ -86,7 +86,7 @@ final class ReviewScheduler {
                     .forEach(clientQueue ->
                             clientQueue.removeIf(it -> it.exchange().isFinished()));
             pendingByClient.values().removeIf(Queue::isEmpty);
-            while (availablePermits > 0 && !pendingByClient.isEmpty()) {
+            while (freeConcurrencySlots > 0 && !pendingByClient.isEmpty()) {
                 Map.Entry<InetAddress, Queue<PendingReview>> next = pendingByClient.firstEntry();
                 Queue<PendingReview> clientQueue = next.getValue();
                 if (clientQueue.element().memoryBytes() > availableMemoryBytes) {
@@ -105,7 +105,7 @@ final class ReviewScheduler {
          * limits until it finishes, even if the client disconnects.
          */
         private void start(PendingReview review) {
-            availablePermits--;
+            freeConcurrencySlots--;
             availableMemoryBytes -= review.memoryBytes();
             Context eventLoop = vertx.getOrCreateContext();
             byte[] body = review.exchange().takeBody();
@@ -116,7 +116,7 @@ final class ReviewScheduler {
         }
 
         private void finish(PendingReview review, WebhookResponse webhookResponse) {
-            availablePermits++;
+            freeConcurrencySlots++;
             availableMemoryBytes += review.memoryBytes();
             startPendingReviews();
             review.exchange().respond(webhookResponse.status(), webhookResponse.contentType(), webhookResponse.body());

@@ -17,7 +17,7 @@ import java.util.Optional;
 final class SidecarContainer {
     private static final long ROOT_UID = 0;
     private static final long NON_ROOT_UID = 65_532;
-    private static final int MANY_ELECTIONS_THRESHOLD = 10;
+    private static final int MANY_ELECTIONS_JVM_PROFILE_THRESHOLD = 10;
 
     // This template is shared. Copy it before making changes.
     private static final Container TEMPLATE = Serialization.unmarshal(
@@ -33,7 +33,7 @@ final class SidecarContainer {
         ContainerBuilder sidecar = new ContainerBuilder(TEMPLATE)
                 .withImage(settings.sidecarImage())
                 .withImagePullPolicy(settings.pullPolicy())
-                .withResources(settings.resources())
+                .withResources(settings.sidecarResources())
                 .addToEnv(new EnvVar(SidecarVariables.START, sidecarStartMode.name(), null));
         if (!settings.logLevel().isEmpty()) {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
@@ -88,10 +88,10 @@ final class SidecarContainer {
      * working directory selects the options, because older images simply ignore it. An environment variable would make
      * the JVM print a log line that is not JSON.
      */
-    static Container withElectionJvmProfile(Container sidecar, int elections) {
+    static Container withJvmOptionsForElections(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)
                 .withWorkingDir(
-                        "/app/profiles/" + (elections < MANY_ELECTIONS_THRESHOLD ? "elections" : "many-elections"))
+                        "/app/profiles/" + (elections < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
                 .build();
     }
 

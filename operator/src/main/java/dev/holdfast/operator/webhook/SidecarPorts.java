@@ -19,10 +19,10 @@ import java.util.stream.Stream;
 /**
  * The ports on which a pod's sidecar listens.
  *
- * @param api the port for the application, on 127.0.0.1
- * @param health the port for probes and metrics
+ * @param apiPort the port for the application, on 127.0.0.1
+ * @param healthPort the port for probes and metrics
  */
-record SidecarPorts(int api, int health) {
+record SidecarPorts(int apiPort, int healthPort) {
     static final int DEFAULT_API_PORT = SidecarVariables.USUAL_PORT;
 
     /**
@@ -41,25 +41,25 @@ record SidecarPorts(int api, int health) {
      * Chooses the ports from the pod's annotations, avoiding those of the application. An existing sidecar keeps its
      * ports.
      *
-     * @param declared the application's ports, from {@link DeclaredPorts}
+     * @param declaredPorts the application's ports, from {@link DeclaredPorts}
      */
-    static SidecarPorts of(Pod pod, Map<Integer, String> declared) throws PodRejectedException {
+    static SidecarPorts of(Pod pod, Map<Integer, String> declaredPorts) throws PodRejectedException {
         Optional<SidecarAnnotation> api = SidecarAnnotation.of(pod, PodContract.PORT_ANNOTATION);
         Optional<SidecarAnnotation> health = SidecarAnnotation.of(pod, PodContract.HEALTH_PORT_ANNOTATION);
         Optional<Container> sidecar = SidecarContainer.findIn(pod.getSpec());
         if (sidecar.isPresent()) {
             SidecarPorts present = fromContainer(sidecar.get());
-            requireMatchesExistingPort(api, present.api);
-            requireMatchesExistingPort(health, present.health);
+            requireMatchesExistingPort(api, present.apiPort);
+            requireMatchesExistingPort(health, present.healthPort);
             return present;
         }
-        Optional<Integer> requestedHealth = requestedPort(health, declared);
-        Optional<Integer> requestedApi = requestedPort(api, declared);
+        Optional<Integer> requestedHealth = requestedPort(health, declaredPorts);
+        Optional<Integer> requestedApi = requestedPort(api, declaredPorts);
         if (requestedApi.isPresent() && requestedApi.equals(requestedHealth)) {
             throw PodRejections.badPort(
                     health.orElseThrow(), "as is " + PodContract.PORT_ANNOTATION + "; the sidecar needs two ports");
         }
-        IntPredicate isFree = port -> !declared.containsKey(port) && port != requestedHealth.orElse(0);
+        IntPredicate isFree = port -> !declaredPorts.containsKey(port) && port != requestedHealth.orElse(0);
         int chosen = requestedApi.isPresent()
                 ? requestedApi.get()
                 : firstFreePort(DEFAULT_API_PORT, FIRST_FALLBACK_PORT, isFree);
@@ -81,16 +81,16 @@ record SidecarPorts(int api, int health) {
                 .orElseThrow();
     }
 
-    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declared)
+    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declaredPorts)
             throws PodRejectedException {
         if (setting.isEmpty()) {
             return Optional.empty();
         }
         int port = parsePort(setting.get());
-        if (declared.containsKey(port)) {
+        if (declaredPorts.containsKey(port)) {
             throw PodRejections.badPort(
                     setting.get(),
-                    "but " + declared.get(port) + " uses that port; write a free one for the sidecar, or"
+                    "but " + declaredPorts.get(port) + " uses that port; write a free one for the sidecar, or"
                             + " remove the annotation");
         }
         return Optional.of(port);
@@ -141,18 +141,18 @@ record SidecarPorts(int api, int health) {
 
     /** The value of {@code HOLDFAST_URL}. */
     String url() {
-        return "http://127.0.0.1:" + api;
+        return "http://127.0.0.1:" + apiPort;
     }
 
     /**
      * Returns a warning for each sidecar port that another container declares. That can only be a container that was
      * added after the sidecar, for example by another webhook.
      */
-    List<String> warnings(Map<Integer, String> declared) {
-        return IntStream.of(api, health)
-                .filter(declared::containsKey)
-                .mapToObj(port -> declared.get(port) + " declares port " + port + " of Holdfast's sidecar; set "
-                        + (port == api ? PodContract.PORT_ANNOTATION : PodContract.HEALTH_PORT_ANNOTATION))
+    List<String> portConflictWarnings(Map<Integer, String> declaredPorts) {
+        return IntStream.of(apiPort, healthPort)
+                .filter(declaredPorts::containsKey)
+                .mapToObj(port -> declaredPorts.get(port) + " declares port " + port + " of Holdfast's sidecar; set "
+                        + (port == apiPort ? PodContract.PORT_ANNOTATION : PodContract.HEALTH_PORT_ANNOTATION))
                 .toList();
     }
 
@@ -162,19 +162,19 @@ record SidecarPorts(int api, int health) {
     Container applyTo(Container manifest) {
         Container sidecar = new ContainerBuilder(manifest)
                 .editMatchingEnv(variable -> SidecarVariables.PORT.equals(variable.getName()))
-                .withValue(Integer.toString(api))
+                .withValue(Integer.toString(apiPort))
                 .endEnv()
                 .editMatchingEnv(variable -> SidecarVariables.HEALTH_PORT.equals(variable.getName()))
-                .withValue(Integer.toString(health))
+                .withValue(Integer.toString(healthPort))
                 .endEnv()
                 .editFirstPort()
-                .withContainerPort(health)
+                .withContainerPort(healthPort)
                 .endPort()
                 .build();
         Stream.of(sidecar.getStartupProbe(), sidecar.getLivenessProbe())
                 .filter(Objects::nonNull)
-                .forEach(probe -> probe.getHttpGet().setPort(new IntOrString(health)));
-        sidecar.getLifecycle().getPreStop().getHttpGet().setPort(new IntOrString(health));
+                .forEach(probe -> probe.getHttpGet().setPort(new IntOrString(healthPort)));
+        sidecar.getLifecycle().getPreStop().getHttpGet().setPort(new IntOrString(healthPort));
         return sidecar;
     }
 }

@@ -24,10 +24,10 @@ final class SidecarResources {
     private final ComputeResource resource;
     private final LimitRangeConstraints limitRangeConstraints;
     private final ResourceRequirements chartResources;
-    private final Optional<AnnotatedAmount> annotatedRequest;
-    private final Optional<AnnotatedAmount> annotatedLimit;
+    private final Optional<AnnotatedAmount> requestFromAnnotation;
+    private final Optional<AnnotatedAmount> limitFromAnnotation;
 
-    private record AnnotatedAmount(SidecarAnnotation setting, long amount) {}
+    private record AnnotatedAmount(SidecarAnnotation annotation, long amount) {}
 
     private SidecarResources(Pod pod, LimitRangeConstraints limitRangeConstraints, ResourceRequirements chartResources)
             throws PodRejectedException {
@@ -35,9 +35,9 @@ final class SidecarResources {
         this.resource = limitRangeConstraints.resource();
         this.limitRangeConstraints = limitRangeConstraints;
         this.chartResources = chartResources;
-        this.annotatedRequest =
+        this.requestFromAnnotation =
                 parseAnnotation(SidecarAnnotation.of(pod, resource.requestAnnotation), limitRangeConstraints);
-        this.annotatedLimit =
+        this.limitFromAnnotation =
                 parseAnnotation(SidecarAnnotation.of(pod, resource.limitAnnotation), limitRangeConstraints);
     }
 
@@ -83,8 +83,8 @@ final class SidecarResources {
                             resource.requestIn(container.getResources()).orElse(0L))
                     .sum();
             // The Guaranteed QoS class requires equal requests and limits in all containers.
-            boolean mayBeGuaranteed = limit.equals(Optional.of(request)) && ofApplication > 0;
-            if (ofApplication < request && !mayBeGuaranteed) {
+            boolean mayHaveGuaranteedQos = limit.equals(Optional.of(request)) && ofApplication > 0;
+            if (ofApplication < request && !mayHaveGuaranteedQos) {
                 LimitRangeConstraints limitRangeConstraints = LimitRangeConstraints.of(resource, ranges);
                 long minRequest = Math.max(
                         limitRangeConstraints.min(),
@@ -128,10 +128,10 @@ final class SidecarResources {
     }
 
     private void chooseRequestAndLimit(ResourceRequirementsBuilder chosen) throws PodRejectedException {
-        Optional<Long> wanted = annotatedRequest
+        Optional<Long> wanted = requestFromAnnotation
                 .map(AnnotatedAmount::amount)
                 .or(() -> resource.requestIn(chartResources)
-                        .or(() -> annotatedLimit.map(AnnotatedAmount::amount))
+                        .or(() -> limitFromAnnotation.map(AnnotatedAmount::amount))
                         .or(() -> limitRangeConstraints.maxRatioThousandths().map(_ -> resource.fallbackLimit))
                         .map(amount -> Math.min(amount, new PodLevelResources(pod, resource).headroom())));
         if (wanted.isEmpty()) {
@@ -139,10 +139,10 @@ final class SidecarResources {
         }
         long request = limitRangeConstraints.clamp(wanted.get());
         Optional<Long> limit =
-                annotatedLimit.isPresent() ? annotatedLimit.map(AnnotatedAmount::amount) : limitFor(request);
+                limitFromAnnotation.isPresent() ? limitFromAnnotation.map(AnnotatedAmount::amount) : limitFor(request);
         if (limit.isPresent()) {
-            if (annotatedRequest.isPresent()) {
-                requireRequestFitsLimit(annotatedRequest.get(), limit.get());
+            if (requestFromAnnotation.isPresent()) {
+                requireRequestFitsLimit(requestFromAnnotation.get(), limit.get());
             } else {
                 request = Math.max(Math.min(request, limit.get()), limitRangeConstraints.minRequestFor(limit.get()));
             }
@@ -163,7 +163,7 @@ final class SidecarResources {
         }
         return ofChart.or(() -> limitRequiredByLimitRange(request)).map(wanted -> {
             long limit = Math.min(wanted, resource.limitIn(pod.getResources()).orElse(wanted));
-            if (annotatedRequest.isPresent()) {
+            if (requestFromAnnotation.isPresent()) {
                 // Lower the limit to fit the LimitRange's ratio, but never below the sidecar's minimum. If the ratio is
                 // still exceeded, the rejection then tells the user to raise the request annotation.
                 long maxLimit = Math.max(resource.minLimit, limitRangeConstraints.maxLimitFor(request));
@@ -192,13 +192,13 @@ final class SidecarResources {
     private void requireRequestFitsLimit(AnnotatedAmount request, long limit) throws PodRejectedException {
         if (request.amount > limit) {
             throw PodRejections.badResources(
-                    request.setting,
+                    request.annotation,
                     "which is more than the " + resource.format(limit) + " of " + resource.limitAnnotation
                             + "; lower the one or raise the other");
         }
         if (!limitRangeConstraints.allowsRatio(request.amount, limit)) {
             throw PodRejections.badResources(
-                    request.setting,
+                    request.annotation,
                     "but maxLimitRequestRatio of " + limitRangeConstraints.description() + " demands at least "
                             + resource.format(limitRangeConstraints.minRequestFor(limit)) + " for a limit of "
                             + resource.format(limit)
@@ -237,7 +237,7 @@ final class SidecarResources {
                 .ifPresent(limit -> warnings.add("spec.resources limits this pod to " + memory.format(limit)
                         + " of memory, but the Holdfast sidecar alone needs a limit of "
                         + memory.format(memory.minLimit) + "; raise it"));
-        if (isGuaranteedByContainers(pod.getSpec()) && !mayBeGuaranteed(chosen, ranges)) {
+        if (hasGuaranteedQosFromContainers(pod.getSpec()) && !mayHaveGuaranteedQos(chosen, ranges)) {
             warnings.add("the Holdfast sidecar changes this pod's QoS class from Guaranteed to Burstable; set the"
                     + " annotations holdfast.dev/sidecar-{cpu,memory}-{request,limit}, with equal requests and limits");
         }
@@ -248,7 +248,7 @@ final class SidecarResources {
      * Whether the pod's containers give it the Guaranteed QoS class. False if it has pod-level resources, because then
      * only those determine the class.
      */
-    private static boolean isGuaranteedByContainers(PodSpec pod) {
+    private static boolean hasGuaranteedQosFromContainers(PodSpec pod) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(pod.getResources()).isEmpty()
                         && Stream.concat(pod.getContainers().stream(), pod.getInitContainers().stream())
@@ -259,7 +259,7 @@ final class SidecarResources {
      * Whether the sidecar can qualify for the Guaranteed QoS class. A resource that it leaves unset gets the
      * LimitRange's default after this webhook.
      */
-    private static boolean mayBeGuaranteed(ResourceRequirements sidecar, List<LimitRange> ranges) {
+    private static boolean mayHaveGuaranteedQos(ResourceRequirements sidecar, List<LimitRange> ranges) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(sidecar).isEmpty()
                         ? LimitRangeConstraints.of(resource, ranges)

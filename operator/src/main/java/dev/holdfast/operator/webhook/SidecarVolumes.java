@@ -202,11 +202,11 @@ final class SidecarVolumes {
      */
     record CredentialFiles(String nodeSet, String secret, List<String> files, boolean isOptional) {
 
-        private static final List<String> LOGIN_FILES = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
+        private static final List<String> USERNAME_AND_PASSWORD_FILES = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
         /** The credentials of the cluster-wide node set. The CA is optional, because it exists only with TLS. */
         static final List<CredentialFiles> FOR_CLUSTER_NODE_SET = List.of(
-                new CredentialFiles(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN_FILES, false),
+                new CredentialFiles(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, USERNAME_AND_PASSWORD_FILES, false),
                 new CredentialFiles(
                         PodContract.CLUSTER_NODE_SET,
                         PodContract.CLUSTER_CREDENTIALS,
@@ -232,7 +232,7 @@ final class SidecarVolumes {
         private static CredentialFiles of(String nodeSet, String secret, Tls tls, boolean isOptional) {
             List<String> files = tls == Tls.On
                     ? List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD, SidecarFiles.NODE_AUTHORITY)
-                    : LOGIN_FILES;
+                    : USERNAME_AND_PASSWORD_FILES;
             return new CredentialFiles(nodeSet, secret, files, isOptional);
         }
     }

@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  * remain valid for that long.
  */
 final class StopOnLoss {
-    private static final String STOP = "Stop";
-    private static final String CONTINUE = "Continue";
+    private static final String ON_LOST_STOP = "Stop";
+    private static final String ON_LOST_CONTINUE = "Continue";
 
     /**
      * The liveness probe's failure threshold. It tolerates five seconds without responses, enough for a sidecar
@@ -43,22 +43,22 @@ final class StopOnLoss {
      * The longest time from the last successful probe until the kubelet acts: the failed probes, the last one's
      * timeout, and a margin.
      */
-    private static final long MAX_DETECTION_SECONDS = PROBE_FAILURE_THRESHOLD + 1 + 2;
+    private static final long MAX_PROBE_FAILURE_DETECTION_SECONDS = PROBE_FAILURE_THRESHOLD + 1 + 2;
 
     /** The kubelet waits at least this long after SIGTERM, also if a preStop hook has used up the grace period. */
-    private static final long MIN_GRACE_SECONDS = 2;
+    private static final long MIN_TERMINATION_GRACE_SECONDS = 2;
 
-    private static final long DEFAULT_GRACE_SECONDS = 30;
+    private static final long DEFAULT_TERMINATION_GRACE_SECONDS = 30;
 
     /** Caps the grace period in calculations. It is longer than any lease, and prevents an overflow. */
-    private static final long MAX_GRACE_SECONDS = 86_400;
+    private static final long MAX_TERMINATION_GRACE_SECONDS = 86_400;
 
     private final PodSpec pod;
-    private final Probe probe;
+    private final Probe livenessProbe;
 
     private StopOnLoss(PodSpec pod, SidecarPorts ports) {
         this.pod = pod;
-        this.probe = probe(ports);
+        this.livenessProbe = buildLivenessProbe(ports);
     }
 
     /**
@@ -66,11 +66,11 @@ final class StopOnLoss {
      * its own probe when it is reinvoked. It sets no probe-level grace period, because the kubelet would ignore that
      * and use the pod's when it stops the last container of a pod that never restarts.
      */
-    private static Probe probe(SidecarPorts ports) {
+    private static Probe buildLivenessProbe(SidecarPorts ports) {
         return new ProbeBuilder()
                 .withNewHttpGet()
                 .withPath(ProbePaths.HELD)
-                .withPort(new IntOrString(ports.health()))
+                .withPort(new IntOrString(ports.healthPort()))
                 .withScheme("HTTP")
                 .endHttpGet()
                 .withPeriodSeconds(1)
@@ -82,7 +82,7 @@ final class StopOnLoss {
 
     /** Returns an instance if the pod has {@code holdfast.dev/on-lost: Stop}, and otherwise empty. */
     static Optional<StopOnLoss> of(Pod pod, SidecarPorts ports) {
-        return onLostValue(pod).equals(STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
+        return onLostValue(pod).equals(ON_LOST_STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
     }
 
     /**
@@ -92,20 +92,20 @@ final class StopOnLoss {
     static void check(Pod pod, Start start, SidecarPorts ports, List<RequestedLock> locks) throws PodRejectedException {
         String onLostValue = onLostValue(pod);
         Optional<String> problem = switch (onLostValue) {
-            case CONTINUE -> Optional.empty();
-            case STOP ->
+            case ON_LOST_CONTINUE -> Optional.empty();
+            case ON_LOST_STOP ->
                 new StopOnLoss(pod.getSpec(), ports)
                         .findIncompatibility(start, locks)
                         .map(why -> "Stop, but " + why);
             default -> Optional.of('"' + onLostValue + "\"; write Stop or Continue, or leave it out");
         };
         if (problem.isPresent()) {
-            throw PodRejections.badOnLost(problem.get());
+            throw PodRejections.badOnLostAnnotation(problem.get());
         }
     }
 
     private static String onLostValue(Pod pod) {
-        return pod.getMetadata().getAnnotations().getOrDefault(PodContract.ON_LOST_ANNOTATION, CONTINUE);
+        return pod.getMetadata().getAnnotations().getOrDefault(PodContract.ON_LOST_ANNOTATION, ON_LOST_CONTINUE);
     }
 
     private Optional<String> findIncompatibility(Start start, List<RequestedLock> locks) {
@@ -116,14 +116,14 @@ final class StopOnLoss {
             return Optional.of("the kubelet would restart the containers without the lock; set restartPolicy: Never,"
                     + " which Jobs and single pods allow");
         }
-        if (sidecarIndex().isPresent() && stopTimeVariableIndex().isEmpty()) {
+        if (existingSidecarIndex().isPresent() && existingStopTimeVariableIndex().isEmpty()) {
             return Optional.of(
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
         return pod.getInitContainers().stream()
                 // Skip init containers that other webhooks have put before the sidecar, because they do not run under
                 // the lock.
-                .skip(sidecarIndex().orElse(0))
+                .skip(existingSidecarIndex().orElse(0))
                 .filter(container ->
                         !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isWaitContainer(container))
                 .findFirst()
@@ -140,8 +140,8 @@ final class StopOnLoss {
 
     private Optional<String> findIncompatibilityIn(Container container) {
         if (container.getLivenessProbe() != null
-                && !probe.equals(container.getLivenessProbe())
-                && !(stopTimeVariableIndex().isPresent() && IstioCompatibility.isRewrittenProbe(probe, container))) {
+                && !livenessProbe.equals(container.getLivenessProbe())
+                && !(existingStopTimeVariableIndex().isPresent() && IstioCompatibility.isRewrittenProbe(livenessProbe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
         }
@@ -171,9 +171,9 @@ final class StopOnLoss {
         if (field.isEmpty()) {
             return Optional.empty();
         }
-        String otherwise = gracePeriodSeconds() > MIN_GRACE_SECONDS
+        String otherwise = gracePeriodSeconds() > MIN_TERMINATION_GRACE_SECONDS
                 ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with "
-                        + MIN_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_GRACE_SECONDS) + "s is enough)"
+                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_TERMINATION_GRACE_SECONDS) + "s is enough)"
                 : "";
         return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \""
                 + lock.name() + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's'
@@ -186,7 +186,7 @@ final class StopOnLoss {
 
     /** Returns how long the containers may keep running after their last successful probe. */
     private long maxStopSeconds() {
-        return maxStopSeconds(Math.min(gracePeriodSeconds(), MAX_GRACE_SECONDS));
+        return maxStopSeconds(Math.min(gracePeriodSeconds(), MAX_TERMINATION_GRACE_SECONDS));
     }
 
     /**
@@ -194,17 +194,17 @@ final class StopOnLoss {
      * takes a second to notice each exit.
      */
     private long maxStopSeconds(long gracePeriodSeconds) {
-        return MAX_DETECTION_SECONDS
+        return MAX_PROBE_FAILURE_DETECTION_SECONDS
                 + pod.getContainers().stream()
                         .mapToLong(
-                                container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_GRACE_SECONDS : 0))
+                                container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_TERMINATION_GRACE_SECONDS : 0))
                         .sum();
     }
 
     private long gracePeriodSeconds() {
         return Math.max(
-                MIN_GRACE_SECONDS,
-                Objects.requireNonNullElse(pod.getTerminationGracePeriodSeconds(), DEFAULT_GRACE_SECONDS));
+                MIN_TERMINATION_GRACE_SECONDS,
+                Objects.requireNonNullElse(pod.getTerminationGracePeriodSeconds(), DEFAULT_TERMINATION_GRACE_SECONDS));
     }
 
     private static boolean hasPreStop(Container container) {
@@ -229,33 +229,33 @@ final class StopOnLoss {
         List<PatchOperation> patch = new ArrayList<>();
         for (int i = 0; i < pod.getContainers().size(); i++) {
             if (pod.getContainers().get(i).getLivenessProbe() == null) {
-                patch.add(new PatchOperation("/spec/containers/" + i + "/livenessProbe", probe));
+                patch.add(new PatchOperation("/spec/containers/" + i + "/livenessProbe", livenessProbe));
             }
         }
-        stopTimeVariableIndex().ifPresent(variable -> {
-            int sidecar = sidecarIndex().orElseThrow();
+        existingStopTimeVariableIndex().ifPresent(variable -> {
+            int sidecar = existingSidecarIndex().orElseThrow();
             String time = maxStopSeconds() + "s";
-            if (!time.equals(sidecarEnv().get(variable).getValue())) {
+            if (!time.equals(existingSidecarEnv().get(variable).getValue())) {
                 patch.add(new PatchOperation("/spec/initContainers/" + sidecar + "/env/" + variable + "/value", time));
             }
         });
         return patch;
     }
 
-    private OptionalInt sidecarIndex() {
+    private OptionalInt existingSidecarIndex() {
         List<Container> containers = pod.getInitContainers();
         return IntStream.range(0, containers.size())
                 .filter(i -> PodContract.SIDECAR.equals(containers.get(i).getName()))
                 .findFirst();
     }
 
-    private List<EnvVar> sidecarEnv() {
-        OptionalInt index = sidecarIndex();
+    private List<EnvVar> existingSidecarEnv() {
+        OptionalInt index = existingSidecarIndex();
         return index.isPresent() ? pod.getInitContainers().get(index.getAsInt()).getEnv() : List.of();
     }
 
-    private OptionalInt stopTimeVariableIndex() {
-        List<EnvVar> environment = sidecarEnv();
+    private OptionalInt existingStopTimeVariableIndex() {
+        List<EnvVar> environment = existingSidecarEnv();
         return IntStream.range(0, environment.size())
                 .filter(i ->
                         SidecarVariables.STOP_WITHIN.equals(environment.get(i).getName()))

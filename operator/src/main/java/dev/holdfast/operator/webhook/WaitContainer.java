@@ -41,12 +41,12 @@ final class WaitContainer {
                 .withImage(sidecar.getImage())
                 .withImagePullPolicy(sidecar.getImagePullPolicy())
                 .withArgs(PodContract.WAIT_ARGUMENT)
-                .withEnv(new EnvVar(SidecarVariables.HEALTH_PORT, Integer.toString(ports.health()), null))
+                .withEnv(new EnvVar(SidecarVariables.HEALTH_PORT, Integer.toString(ports.healthPort()), null))
                 .withResources(resources)
                 .withSecurityContext(sidecar.getSecurityContext())
                 .withTerminationMessagePolicy(sidecar.getTerminationMessagePolicy())
                 .build();
-        return SidecarContainer.withElectionJvmProfile(wait, 0);
+        return SidecarContainer.withJvmOptionsForElections(wait, 0);
     }
 
     static boolean isWaitContainer(Container container) {
@@ -58,7 +58,7 @@ final class WaitContainer {
      * Returns the index of an existing wait container among the init containers. A pod has one if it was copied from an
      * injected pod, or if the webhook is reinvoked.
      */
-    static OptionalInt indexIn(PodSpec pod) {
+    static OptionalInt existingIndexIn(PodSpec pod) {
         List<Container> containers = pod.getInitContainers();
         return IntStream.range(0, containers.size())
                 .filter(i -> isWaitContainer(containers.get(i)))
@@ -78,7 +78,7 @@ final class WaitContainer {
      * the sidecar is inserted at index 0.
      */
     static PatchOperation insertOperation(PodSpec pod, Container wait) {
-        OptionalInt present = indexIn(pod);
+        OptionalInt present = existingIndexIn(pod);
         return present.isPresent()
                 ? new PatchOperation("replace", "/spec/initContainers/" + (present.getAsInt() + 1), wait)
                 : new PatchOperation("/spec/initContainers/1", wait);

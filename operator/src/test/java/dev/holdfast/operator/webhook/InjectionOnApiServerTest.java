@@ -206,7 +206,7 @@ class InjectionOnApiServerTest {
                 .create();
 
         // Then
-        assertThat(pod.getSpec().getInitContainers().getFirst().getResources()).isNotEqualTo(SETTINGS.resources());
+        assertThat(pod.getSpec().getInitContainers().getFirst().getResources()).isNotEqualTo(SETTINGS.sidecarResources());
     }
 
     /** The API server fills in the pod's requests before it calls the webhook. Results are CPU, then memory. */

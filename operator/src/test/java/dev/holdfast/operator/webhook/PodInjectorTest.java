@@ -235,7 +235,7 @@ class PodInjectorTest {
     @ParameterizedTest
     @CsvSource({"9, elections", "10, many-elections"})
     void eachProfileExistsInTheImage(int elections, String profile) {
-        var sidecar = SidecarContainer.withElectionJvmProfile(new Container(), elections);
+        var sidecar = SidecarContainer.withJvmOptionsForElections(new Container(), elections);
 
         assertThat(sidecar.getWorkingDir()).isEqualTo("/app/profiles/" + profile);
         assertThat(Path.of("../sidecar/src/image/profiles", profile, "profile.args"))
