@@ -46,31 +46,31 @@ final class Attempt {
     private final AttemptLimiter attemptLimiter;
     private final Claim claim;
     private final LeaseTiming timing;
-    private final RecordWatch watch;
-    private final Tick watchedSince;
+    private final RecordWatch recordWatch;
+    private final Tick ignoreObservationsBefore;
     private final String waiterId;
     private final BiConsumer<Lease, Boolean> onAcquired;
     private final ObjLongConsumer<Acquisition> onRefused;
     private final Vote[] votes;
     private final long[] grantedTokens;
-    private final List<NodeFault> faults = new ArrayList<>(0);
+    private final List<NodeFault> nodeFaults = new ArrayList<>(0);
     private final Tick startedAt;
-    private final BitSet retriedNodes = new BitSet(0);
+    private final BitSet nodesRetriedAfterOwnStaleRecord = new BitSet(0);
     private long proposedToken;
-    private long token;
-    private int heldByOthersCount;
+    private long chosenFencingToken;
+    private int nodesHeldByOthersCount;
 
     /** Whether any node reported that the previous holder did not release the lock gracefully. */
-    private boolean dirty;
+    private boolean wasPreviousReleaseUngraceful;
 
-    private boolean decided;
+    private boolean isOutcomeDecided;
     private boolean isRecheckScheduled;
-    private @Nullable Lease lease;
+    private @Nullable Lease acquiredLease;
 
     /**
      * Creates an attempt, which does nothing until {@link #start}.
      *
-     * @param watchedSince observations from before this time are too old to identify the current holder
+     * @param ignoreObservationsBefore observations from before this time are too old to identify the current holder
      * @param waiterId the id under which this process waits in the lock's queue, or empty
      * @param onAcquired receives the lease, and whether the previous holder failed to release the lock gracefully
      * @param onRefused receives the reason, and how many nanoseconds the attempt took. Exactly one of the two callbacks
@@ -80,7 +80,7 @@ final class Attempt {
             ContenderContext contenderContext,
             Claim claim,
             RecordWatch watch,
-            Tick watchedSince,
+            Tick ignoreObservationsBefore,
             String waiterId,
             BiConsumer<Lease, Boolean> onAcquired,
             ObjLongConsumer<Acquisition> onRefused) {
@@ -89,8 +89,8 @@ final class Attempt {
         this.attemptLimiter = contenderContext.attemptLimiter;
         this.claim = claim;
         this.timing = claim.timing;
-        this.watch = watch;
-        this.watchedSince = watchedSince;
+        this.recordWatch = watch;
+        this.ignoreObservationsBefore = ignoreObservationsBefore;
         this.waiterId = waiterId;
         this.onAcquired = onAcquired;
         this.onRefused = onRefused;
@@ -108,7 +108,7 @@ final class Attempt {
     }
 
     private void sendAcquire(int node, Tick now) {
-        sendRequest(node, claim.newAcquireRequest(watch.expiryWitness(node, now), waiterId, proposedToken), now);
+        sendRequest(node, claim.newAcquireRequest(recordWatch.leaseExpiryEvidence(node, now), waiterId, proposedToken), now);
     }
 
     private void sendRequest(int node, Request request, Tick sent) {
@@ -119,13 +119,13 @@ final class Attempt {
         Tick now = engine.now();
         claim.onWriteReply(node, sent, reply);
         recordReply(node, sent, now, reply);
-        decideIfUndecided(now);
+        checkOutcomeIfUndecided(now);
     }
 
-    private void decideIfUndecided(Tick now) {
-        if (!decided) {
-            decide(now);
-            if (decided) {
+    private void checkOutcomeIfUndecided(Tick now) {
+        if (!isOutcomeDecided) {
+            checkOutcome(now);
+            if (isOutcomeDecided) {
                 attemptLimiter.onAttemptDecided();
             }
         }
@@ -134,29 +134,29 @@ final class Attempt {
     private void recordReply(int node, Tick sent, Tick now, Reply reply) {
         switch (reply) {
             case Reply.Granted granted -> {
-                acknowledge(node, sent, now);
-                dirty |= granted.dirty();
+                recordAcknowledgement(node, sent, now);
+                wasPreviousReleaseUngraceful |= granted.dirty();
                 grantedTokens[node] = granted.number();
                 votes[node] = Vote.GRANTED;
-                if (token != 0) {
-                    commit(node);
+                if (chosenFencingToken != 0) {
+                    commitTokenOnNode(node);
                 }
             }
             case Reply.Done() -> { // The response to a commit.
-                acknowledge(node, sent, now);
+                recordAcknowledgement(node, sent, now);
                 votes[node] = Vote.COMMITTED;
             }
             case Reply.Held held -> {
-                if (claim.releaseLeftover(node, held.record())) {
-                    retryAfterLeftoverRelease(node, now);
+                if (claim.releaseIfOwnStaleRecord(node, held.record())) {
+                    retryAfterReleasingOwnStaleRecord(node, now);
                 } else {
-                    heldByOthersCount++;
+                    nodesHeldByOthersCount++;
                     votes[node] = Vote.NOT_GRANTED;
-                    watch.recordObservation(node, held.record(), held.number(), now);
+                    recordWatch.recordObservation(node, held.record(), held.number(), now);
                 }
             }
-            case Reply.NoVote(var reason) -> recordFault(node, Vote.NOT_GRANTED, reason);
-            case Reply.Unreachable(var reason) -> recordFault(node, Vote.NO_RESPONSE, reason);
+            case Reply.NoVote(var reason) -> recordNodeFault(node, Vote.NOT_GRANTED, reason);
+            case Reply.Unreachable(var reason) -> recordNodeFault(node, Vote.NO_RESPONSE, reason);
             case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NOT_GRANTED;
             case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.Forgotten _ ->
                 throw new IllegalStateException("not an answer to an acquisition: " + reply);
@@ -167,11 +167,11 @@ final class Attempt {
      * Repeats the acquire request, at most once, on a node that refused it because of a stale lock record from this
      * process's own earlier attempt. The release of that record has just been queued, and reaches the node first.
      */
-    private void retryAfterLeftoverRelease(int node, Tick now) {
-        if (decided || retriedNodes.get(node)) {
-            recordFault(node, Vote.NOT_GRANTED, "it still has the entry of an earlier attempt");
+    private void retryAfterReleasingOwnStaleRecord(int node, Tick now) {
+        if (isOutcomeDecided || nodesRetriedAfterOwnStaleRecord.get(node)) {
+            recordNodeFault(node, Vote.NOT_GRANTED, "it still has the entry of an earlier attempt");
         } else {
-            retriedNodes.set(node);
+            nodesRetriedAfterOwnStaleRecord.set(node);
             sendAcquire(node, now);
         }
     }
@@ -180,23 +180,23 @@ final class Attempt {
      * Records that a Redis node has granted the lock or committed the token. If the lock is already acquired, the lease
      * records it instead, and ignores it if the lease has ended or expired.
      */
-    private void acknowledge(int node, Tick sent, Tick now) {
-        if (lease == null) {
-            claim.acknowledge(node, sent, now, timing, _ -> {});
+    private void recordAcknowledgement(int node, Tick sent, Tick now) {
+        if (acquiredLease == null) {
+            claim.recordAcknowledgement(node, sent, now, timing, _ -> {});
         } else {
-            lease.acknowledge(node, sent, now, timing);
+            acquiredLease.recordLateAcknowledgement(node, sent, now, timing);
         }
     }
 
-    private void recordFault(int node, Vote vote, String reason) {
+    private void recordNodeFault(int node, Vote vote, String reason) {
         votes[node] = vote;
-        watch.markUnavailable(node);
-        faults.add(new NodeFault(engine.address(node), reason));
+        recordWatch.markUnavailable(node);
+        nodeFaults.add(new NodeFault(engine.address(node), reason));
     }
 
-    private void decide(Tick now) {
+    private void checkOutcome(Tick now) {
         int quorum = engine.quorum;
-        if (token == 0 && countVotes(Vote.GRANTED) >= quorum) {
+        if (chosenFencingToken == 0 && countVotes(Vote.GRANTED) >= quorum) {
             chooseToken();
         }
         int committed = countVotes(Vote.COMMITTED);
@@ -205,10 +205,10 @@ final class Attempt {
             // Fail if an external Redis server that voted has since been replaced, because the fencing token must be
             // stored on a quorum of the current servers.
             if (!claim.sawReplacedServer() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
-                decided = true;
-                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, token), watch);
-                lease = acquired;
-                onAcquired.accept(acquired, dirty);
+                isOutcomeDecided = true;
+                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, chosenFencingToken), recordWatch);
+                acquiredLease = acquired;
+                onAcquired.accept(acquired, wasPreviousReleaseUngraceful);
             } else {
                 releaseAndRefuse(invalidQuorumResult(now), now);
             }
@@ -216,18 +216,18 @@ final class Attempt {
         }
         int pending = countVotes(Vote.PENDING);
         int possible = committed + pending + countVotes(Vote.GRANTED) + countVotes(Vote.COMMITTING);
-        int votesCast = votes.length - faults.size() - pending;
+        int votesCast = votes.length - nodeFaults.size() - pending;
         // Wait until it is certain whether a quorum of nodes will vote at all. That decides whether the caller is told
         // NoQuorum, or that the lock is taken.
         boolean isReasonKnown = votesCast >= quorum || votesCast + pending < quorum;
-        if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isSplit(possible))) {
-            releaseAndRefuse(refusal(votesCast, now), now);
-        } else if (votesCast >= quorum && heldByOthersCount > 0 && !isRecheckScheduled) {
+        if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isVoteSplit(possible))) {
+            releaseAndRefuse(determineRefusal(votesCast, now), now);
+        } else if (votesCast >= quorum && nodesHeldByOthersCount > 0 && !isRecheckScheduled) {
             // Check again on a timer, because a node that has just frozen sends no reply that would trigger a check.
             isRecheckScheduled = true;
             engine.schedule(CongestionMonitor.UNRESPONSIVE_TIMEOUT_NANOS / 2, () -> {
                 isRecheckScheduled = false;
-                decideIfUndecided(engine.now());
+                checkOutcomeIfUndecided(engine.now());
             });
         }
     }
@@ -236,9 +236,9 @@ final class Attempt {
      * Whether competing attempts have split the nodes' votes, so that this one could reach a quorum only with a node
      * that seems to be down. The attempt then gives up at once, instead of waiting for that node's timeout.
      */
-    private boolean isSplit(int possible) {
+    private boolean isVoteSplit(int possible) {
         int unlikely = 0;
-        for (int node = 0; node < votes.length && heldByOthersCount > 0; node++) {
+        for (int node = 0; node < votes.length && nodesHeldByOthersCount > 0; node++) {
             unlikely += votes[node] == Vote.PENDING && engine.isFailing(node) ? 1 : 0;
         }
         return possible - unlikely < engine.quorum;
@@ -253,7 +253,7 @@ final class Attempt {
         String reason = claim.sawReplacedServer()
                 ? "a server of this quorum was replaced"
                 : "the quorum took " + now.mostSince(startedAt) / 1_000_000 + " ms, which is too long for this lease";
-        List<NodeFault> all = new ArrayList<>(faults);
+        List<NodeFault> all = new ArrayList<>(nodeFaults);
         for (int node = 0; node < votes.length; node++) {
             if (votes[node] == Vote.COMMITTED) {
                 all.add(new NodeFault(engine.address(node), reason));
@@ -264,11 +264,11 @@ final class Attempt {
 
     private void chooseToken() {
         for (int node = 0; node < votes.length; node++) {
-            token = votes[node] == Vote.GRANTED ? Math.max(token, grantedTokens[node]) : token;
+            chosenFencingToken = votes[node] == Vote.GRANTED ? Math.max(chosenFencingToken, grantedTokens[node]) : chosenFencingToken;
         }
         for (int node = 0; node < votes.length; node++) {
             if (votes[node] == Vote.GRANTED) {
-                commit(node);
+                commitTokenOnNode(node);
             }
         }
     }
@@ -277,34 +277,34 @@ final class Attempt {
      * Commits the fencing token on the node, unless the node has already granted exactly that token. A node that
      * granted a greater one cannot store it.
      */
-    private void commit(int node) {
-        if (grantedTokens[node] == token) {
+    private void commitTokenOnNode(int node) {
+        if (grantedTokens[node] == chosenFencingToken) {
             votes[node] = Vote.COMMITTED;
-        } else if (grantedTokens[node] > token) {
+        } else if (grantedTokens[node] > chosenFencingToken) {
             votes[node] = Vote.NOT_GRANTED;
         } else {
             votes[node] = Vote.COMMITTING;
-            sendRequest(node, claim.newCommitRequest(token), engine.now());
+            sendRequest(node, claim.newCommitRequest(chosenFencingToken), engine.now());
         }
     }
 
-    private Acquisition refusal(int votesCast, Tick now) {
+    private Acquisition determineRefusal(int votesCast, Tick now) {
         if (votesCast < engine.quorum) {
-            return new Acquisition.NoQuorum(votesCast, engine.quorum, List.copyOf(faults));
+            return new Acquisition.NoQuorum(votesCast, engine.quorum, List.copyOf(nodeFaults));
         }
-        if (heldByOthersCount == 0) {
+        if (nodesHeldByOthersCount == 0) {
             return new Acquisition.Contended(Duration.ZERO);
         }
-        long takeable = watch.nanosUntilAcquirable(waiterId, watchedSince, now);
+        long takeable = recordWatch.nanosUntilAcquirable(waiterId, ignoreObservationsBefore, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
-        return refusal(engine, watch, watchedSince, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
+        return determineRefusal(engine, recordWatch, ignoreObservationsBefore, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
     /**
      * Returns why the lock is unavailable: another process holds it, or it is still blocked after
      * {@link Lease#releaseAndKeep}. Empty if the observations since {@code from} show neither.
      */
-    static Optional<Acquisition> refusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
+    static Optional<Acquisition> determineRefusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
                 watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
         long kept = watch.remainingKeepForMillis(from, engine.environment.wallMicros() / 1000);
@@ -314,7 +314,7 @@ final class Attempt {
     }
 
     private void releaseAndRefuse(Acquisition why, Tick now) {
-        decided = true;
+        isOutcomeDecided = true;
         BitSet nodesToRelease = new BitSet();
         for (int node = 0; node < votes.length; node++) {
             // A node that refused has no record of this attempt. Any other node may have one, or may get one later.

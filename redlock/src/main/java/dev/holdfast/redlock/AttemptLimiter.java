@@ -20,10 +20,10 @@ final class AttemptLimiter {
      * Queued attempts of contenders that have already waited for their lock. They start before the first attempts of
      * new contenders, because their lock has become free and stays unused until they run.
      */
-    private final Queue<BooleanSupplier> queuedWaiterAttempts = new ArrayDeque<>(0);
+    private final Queue<BooleanSupplier> queuedAttemptsOfWaitingContenders = new ArrayDeque<>(0);
 
     private final Queue<BooleanSupplier> queuedFirstAttempts = new ArrayDeque<>(0);
-    private int inFlight;
+    private int attemptsInFlight;
 
     /**
      * Starts an attempt now, or when the number in flight drops below the limit.
@@ -33,22 +33,22 @@ final class AttemptLimiter {
      *     must follow in a later task
      */
     void submit(boolean hasWaited, BooleanSupplier start) {
-        (hasWaited ? queuedWaiterAttempts : queuedFirstAttempts).add(start);
+        (hasWaited ? queuedAttemptsOfWaitingContenders : queuedFirstAttempts).add(start);
         startNext();
     }
 
     void onAttemptDecided() {
-        inFlight--;
+        attemptsInFlight--;
         startNext();
     }
 
     private void startNext() {
-        while (inFlight < MAX_ATTEMPTS_IN_FLIGHT
-                && !(queuedWaiterAttempts.isEmpty() && queuedFirstAttempts.isEmpty())) {
-            if ((queuedWaiterAttempts.isEmpty() ? queuedFirstAttempts : queuedWaiterAttempts)
+        while (attemptsInFlight < MAX_ATTEMPTS_IN_FLIGHT
+                && !(queuedAttemptsOfWaitingContenders.isEmpty() && queuedFirstAttempts.isEmpty())) {
+            if ((queuedAttemptsOfWaitingContenders.isEmpty() ? queuedFirstAttempts : queuedAttemptsOfWaitingContenders)
                     .remove()
                     .getAsBoolean()) {
-                inFlight++;
+                attemptsInFlight++;
             }
         }
     }

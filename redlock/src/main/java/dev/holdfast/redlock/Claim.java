@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * One acquisition of a lock as the Redis nodes know it, from the first acquire request to the release. It has an
  * attempt id that is never reused, the sequence number of its last request, and each node's last acknowledgement. It
  * builds the requests, and releases the lock. A successful {@link Attempt} passes it on to the lease. Outside of engine
- * tasks, call only the read-only methods and {@link #setMinReservationMillis}.
+ * tasks, call only the read-only methods and {@link #setMinSuccessorReservationMillis}.
  */
 final class Claim {
 
@@ -37,10 +37,10 @@ final class Claim {
     private boolean sawReplacedServer;
 
     /** The Redis nodes that may have stored a lock record for this acquisition, and therefore need a release. */
-    private final BitSet possiblyStoredNodes = new BitSet(0);
+    private final BitSet nodesThatMayNeedRelease = new BitSet(0);
 
     /** The Redis nodes that did not respond to a request of this acquisition, and may still execute it at any time. */
-    private final BitSet inDoubtNodes = new BitSet(0);
+    private final BitSet nodesWithUnansweredRequest = new BitSet(0);
 
     /** The {@code keepFor} duration: how long the nodes refuse the lock after the release. */
     private long keepForMillis;
@@ -48,7 +48,7 @@ final class Claim {
     /** The wall time at which {@code keepFor} ends. */
     private long keptUntilWallMillis;
 
-    private volatile long minReservationMillis;
+    private volatile long minSuccessorReservationMillis;
 
     /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
     private volatile @Nullable Acknowledgement[] acknowledgements;
@@ -57,7 +57,7 @@ final class Claim {
         this(engine, claimRegistry, lock, slot, timing, claimRegistry.beginAttempt());
     }
 
-    /** Restores the claim that an earlier process saved. See {@link ClaimRegistry#adopt}. */
+    /** Restores the claim that an earlier process saved. See {@link ClaimRegistry#registerResumedAttempt}. */
     Claim(Engine engine, ClaimRegistry claimRegistry, Lock lock, SavedLease saved) {
         this(
                 engine,
@@ -74,8 +74,8 @@ final class Claim {
             all[node] = before == null ? null : engine.rules.restoreAcknowledgement(before, now);
         }
         acknowledgements = all;
-        possiblyStoredNodes.set(0, all.length);
-        inDoubtNodes.set(0, all.length);
+        nodesThatMayNeedRelease.set(0, all.length);
+        nodesWithUnansweredRequest.set(0, all.length);
     }
 
     private Claim(
@@ -121,10 +121,10 @@ final class Claim {
     /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */
     void onWriteReply(int node, Tick sent, Reply reply) {
         if (reply instanceof Reply.Unreachable && engine.hasSentSince(node, sent)) {
-            inDoubtNodes.set(node);
-            possiblyStoredNodes.set(node);
+            nodesWithUnansweredRequest.set(node);
+            nodesThatMayNeedRelease.set(node);
         } else if (reply instanceof Reply.Granted || reply instanceof Reply.Done || reply.equals(Reply.NoVote.STORED)) {
-            possiblyStoredNodes.set(node);
+            nodesThatMayNeedRelease.set(node);
         }
     }
 
@@ -136,7 +136,7 @@ final class Claim {
      * @return whether another node's acknowledgement was cancelled, because this node reports that its server was
      *     replaced
      */
-    boolean acknowledge(
+    boolean recordAcknowledgement(
             int node,
             Tick sent,
             Tick received,
@@ -149,7 +149,7 @@ final class Claim {
             return false;
         }
         @Nullable Acknowledgement[] next = acknowledgements.clone();
-        Voter voter = engine.voter(node).orElse(null);
+        Voter voter = engine.lastRespondingServer(node).orElse(null);
         boolean cancels = voter != null && cancelVotesOfReplacedServers(voter, next, received);
         if (voter != null && isReplaced(voter, next, received)) {
             sawReplacedServer = true;
@@ -170,7 +170,7 @@ final class Claim {
     private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < all.length; node++) {
-            if (showsReplaced(voter, voterOf(all[node], now))) {
+            if (invalidatesVoteOf(voter, voterIfUnexpired(all[node], now))) {
                 all[node] = new Acknowledgement(now, 0, null);
                 cancels = true;
             }
@@ -179,7 +179,7 @@ final class Claim {
     }
 
     private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
-        return Arrays.stream(all).anyMatch(other -> showsReplaced(voterOf(other, now), voter));
+        return Arrays.stream(all).anyMatch(other -> invalidatesVoteOf(voterIfUnexpired(other, now), voter));
     }
 
     /**
@@ -187,21 +187,21 @@ final class Claim {
      * index. There is one exception: if the witness lists an older server and has itself been replaced, its list is
      * merely outdated.
      */
-    private boolean showsReplaced(@Nullable Voter witness, @Nullable Voter server) {
+    private boolean invalidatesVoteOf(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
             return false;
         }
         SafetyRules rules = engine.rules;
         Member recorded = witness.members().memberAt(server.place());
         return rules.isReplaced(server.member(), recorded)
-                || (rules.isUnconfirmed(server.member(), recorded, witness.member())
+                || (rules.isMembershipUnconfirmed(server.member(), recorded, witness.member())
                         && !rules.isReplaced(witness.member(), server.members().memberAt(witness.place())));
     }
 
     /**
      * The external server that gave this acknowledgement; null if there is none, or if the acknowledgement has expired.
      */
-    private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
+    private @Nullable Voter voterIfUnexpired(@Nullable Acknowledgement acknowledgement, Tick now) {
         return acknowledgement == null || remainingValidityNanos(acknowledgement, now) <= 0
                 ? null
                 : acknowledgement.voter();
@@ -251,10 +251,10 @@ final class Claim {
 
     /**
      * Releases the lock record that a node reported, if an earlier attempt of this process left it behind. Returns
-     * whether that was the case. See {@link ClaimRegistry#releaseLeftover}.
+     * whether that was the case. See {@link ClaimRegistry#releaseIfOwnStaleRecord}.
      */
-    boolean releaseLeftover(int node, LockRecord record) {
-        return claimRegistry.releaseLeftover(node, lock, slot, record);
+    boolean releaseIfOwnStaleRecord(int node, LockRecord record) {
+        return claimRegistry.releaseIfOwnStaleRecord(node, lock, slot, record);
     }
 
     /** Sets {@code keepFor}: after {@link #release}, the nodes refuse the lock for this long. */
@@ -282,15 +282,15 @@ final class Claim {
      * Sets the minimum time for which a release reserves the lock for a successor. Any thread may call it. See
      * {@link Lease#reserveAtLeast}.
      */
-    void setMinReservationMillis(long millis) {
-        minReservationMillis = millis;
+    void setMinSuccessorReservationMillis(long millis) {
+        minSuccessorReservationMillis = millis;
     }
 
     /**
      * Runs a task at once if a quorum has confirmed the release, and otherwise after one lease duration. From then on,
      * a restarted process would not need to repeat the release.
      */
-    void runWhenReleaseSettled(boolean isConfirmed, Runnable task) {
+    void runWhenReleaseConfirmedOrLeaseExpired(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
             task.run();
         } else {
@@ -315,11 +315,11 @@ final class Claim {
         }
 
         Request firstRequest() {
-            return requestAfter(0);
+            return requestForElapsedNanos(0);
         }
 
         Request retryRequest() {
-            return requestAfter(engine.now().leastSince(startedAt));
+            return requestForElapsedNanos(engine.now().leastSince(startedAt));
         }
 
         /**
@@ -327,7 +327,7 @@ final class Claim {
          * subtracted from {@code keepFor}, so that a retry does not extend it. After one lease duration, the request no
          * longer reserves the lock for the successor, who may be gone.
          */
-        private Request requestAfter(long nanos) {
+        private Request requestForElapsedNanos(long nanos) {
             long keepFor = keepForMillis - nanos / 1_000_000;
             if (keepFor > 0) {
                 return new Request.Keep(slotName, attemptId, keptUntilWallMillis, keepFor, token);
@@ -336,7 +336,7 @@ final class Claim {
             long reserve = next.isEmpty()
                     ? 0
                     : Math.min(
-                            Math.max(claimRegistry.successorReservationMillis, minReservationMillis),
+                            Math.max(claimRegistry.successorReservationMillis, minSuccessorReservationMillis),
                             timing.leaseMillis());
             return new Request.Release(
                     slotName,
@@ -389,11 +389,11 @@ final class Claim {
                 case Reply.NoVote _, Reply.Unreachable _ -> failedNodes.set(node);
                 default -> throw new IllegalStateException("not an answer to a release: " + reply);
             }
-            if (possiblyStoredNodes.get(node)) {
+            if (nodesThatMayNeedRelease.get(node)) {
                 claimRegistry
                         .releaseRetries(node)
                         .onFirstReply(
-                                attemptId, timing, releaseRequestFactory::retryRequest, reply, inDoubtNodes.get(node));
+                                attemptId, timing, releaseRequestFactory::retryRequest, reply, nodesWithUnansweredRequest.get(node));
             }
             boolean isConfirmed = confirmedNodes.cardinality() >= engine.quorum;
             if (!isDecided && (isConfirmed || engine.nodeCount() - failedNodes.cardinality() < engine.quorum)) {

@@ -49,19 +49,19 @@ final class ClaimRegistry {
      * such a release, the repeated release must also be marked as not graceful, so that the next holder still waits for
      * {@code lockDelay}.
      */
-    private final Map<String, Boolean> vanishedAttempts = new LruMap<>(1024);
+    private final Map<String, Boolean> ungracefullyReleasedAttemptIds = new LruMap<>(1024);
     /**
      * The attempt ids of the leases that this process has resumed from an earlier process. It must not release any
      * other attempt of that process, because an application may still rely on it.
      */
-    private final Set<String> adoptedAttempts = new HashSet<>(0);
+    private final Set<String> resumedAttemptIds = new HashSet<>(0);
     /**
      * The attempt ids of the saved leases that were left for the next process to resume after a restart. This process
      * must never release them.
      */
     private final Set<String> attemptsLeftToNextProcess = new HashSet<>(0);
     /** The pending release retries, by node index. */
-    private final List<ReleaseRetries> releaseRetries;
+    private final List<ReleaseRetries> releaseRetriesByNode;
 
     private boolean draining;
 
@@ -70,7 +70,7 @@ final class ClaimRegistry {
         this.holderName = holderName;
         this.successorReservationMillis =
                 isAcrossClusters ? CROSS_CLUSTER_RESERVATION_MILLIS : SUCCESSOR_RESERVATION_MILLIS;
-        this.releaseRetries = IntStream.range(0, engine.nodeCount())
+        this.releaseRetriesByNode = IntStream.range(0, engine.nodeCount())
                 .mapToObj(node -> new ReleaseRetries(engine, node))
                 .toList();
         byte[] bits = new byte[16];
@@ -120,7 +120,7 @@ final class ClaimRegistry {
      * Returns a dummy waiter id, whose rank in a lock's queue is the number of waiters ahead of this position. It
      * contains no holder name, so a release never reserves the lock for it.
      */
-    String rankQueryId(long queuePosition) {
+    String dummyWaiterIdForRankQuery(long queuePosition) {
         return zeroPad(queuePosition) + '.' + processId;
     }
 
@@ -133,7 +133,7 @@ final class ClaimRegistry {
      * Creates a waiter id that sorts behind all others in a lock's queue. It contains no holder name, so a release
      * never reserves the lock for this waiter.
      */
-    String newLastWaiterId() {
+    String newWaiterIdAtEndOfQueue() {
         return "9".repeat(16) + '.' + newId();
     }
 
@@ -162,9 +162,9 @@ final class ClaimRegistry {
     }
 
     /** Takes over an earlier process's attempt, and tracks it as unreleased. */
-    void adopt(String id) {
+    void registerResumedAttempt(String id) {
         assert engine.inTask();
-        adoptedAttempts.add(id);
+        resumedAttemptIds.add(id);
         unreleasedAttempts.add(id);
     }
 
@@ -183,7 +183,7 @@ final class ClaimRegistry {
         assert engine.inTask();
         unreleasedAttempts.remove(id);
         if (departure == Departure.VANISHED) {
-            vanishedAttempts.put(id, true);
+            ungracefullyReleasedAttemptIds.put(id, true);
         }
         completeDrainIfDone();
     }
@@ -200,7 +200,7 @@ final class ClaimRegistry {
     }
 
     ReleaseRetries releaseRetries(int node) {
-        return releaseRetries.get(node);
+        return releaseRetriesByNode.get(node);
     }
 
     /**
@@ -209,21 +209,21 @@ final class ClaimRegistry {
      *
      * @return whether the record was left behind by such an attempt
      */
-    boolean releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
+    boolean releaseIfOwnStaleRecord(int node, Lock lock, int slot, LockRecord record) {
         String id = record.attempt();
         Optional<Request> release =
-                releaseRetries(node).pendingRelease(id).or(() -> newReleaseIfLeftover(lock, slot, id));
+                releaseRetries(node).pendingRelease(id).or(() -> newReleaseIfOwnEndedAttempt(lock, slot, id));
         release.ifPresent(request -> engine.send(node, request, _ -> {}));
         return release.isPresent();
     }
 
     /** Builds a release for an ended attempt of this process that has no pending retry; empty for any other attempt. */
-    private Optional<Request> newReleaseIfLeftover(Lock lock, int slot, String id) {
-        boolean isOwn = id.startsWith(processId) || adoptedAttempts.contains(id);
+    private Optional<Request> newReleaseIfOwnEndedAttempt(Lock lock, int slot, String id) {
+        boolean isOwn = id.startsWith(processId) || resumedAttemptIds.contains(id);
         if (!isOwn || unreleasedAttempts.contains(id) || attemptsLeftToNextProcess.contains(id)) {
             return Optional.empty();
         }
-        Departure departure = vanishedAttempts.containsKey(id) ? Departure.VANISHED : Departure.UNREPORTED;
+        Departure departure = ungracefullyReleasedAttemptIds.containsKey(id) ? Departure.VANISHED : Departure.UNREPORTED;
         return Optional.of(new Request.Release(
                 lock.slotName(slot), id, Long.MAX_VALUE >> 11, lock.entryTtlMillis(departure), departure, "", 0));
     }

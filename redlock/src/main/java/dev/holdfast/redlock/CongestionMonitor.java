@@ -13,21 +13,21 @@ import org.jspecify.annotations.Nullable;
 final class CongestionMonitor {
 
     /** A queueing delay below this threshold does not count as congestion. */
-    static final long MIN_DELAY_NANOS = Duration.ofMillis(200).toNanos();
+    static final long CONGESTION_THRESHOLD_NANOS = Duration.ofMillis(200).toNanos();
 
-    private static final long MAX_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long MAX_QUEUEING_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
      * Controls how fast a node's recorded peak delay decays: it drops by the elapsed time divided by this number. The
      * decay is slow, because lifting the throttling at once would bring the congestion back.
      */
-    private static final int DECAY_DIVISOR = 4;
+    private static final int PEAK_DELAY_DECAY_DIVISOR = 4;
 
     /**
      * How long a node counts as recently failed after a failed request. Other processes need at most this long to
      * reconnect to a recovered node, and to repeat the releases that it missed.
      */
-    private static final long RECOVERY_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long RECENT_FAILURE_WINDOW_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
      * A node with outstanding requests counts as failing after this long without a response. Waiting for the requests
@@ -63,8 +63,8 @@ final class CongestionMonitor {
             from.minResponseNanos = reply instanceof Reply.NoVote
                     ? from.minResponseNanos
                     : Math.min(from.minResponseNanos, responseNanos);
-            long delay = Math.min(responseNanos - from.minResponseNanos, MAX_DELAY_NANOS);
-            if (delay >= MIN_DELAY_NANOS && delay >= from.decayedPeakDelayNanos(now)) {
+            long delay = Math.min(responseNanos - from.minResponseNanos, MAX_QUEUEING_DELAY_NANOS);
+            if (delay >= CONGESTION_THRESHOLD_NANOS && delay >= from.decayedPeakDelayNanos(now)) {
                 from.peakDelayNanos = delay;
                 from.peakDelayAt = now;
             }
@@ -83,21 +83,21 @@ final class CongestionMonitor {
     long countRecentlyFailedNodes(Tick now) {
         return Arrays.stream(nodes)
                 .filter(nodeStats -> nodeStats.isUnresponsive(now)
-                        || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECOVERY_PERIOD_NANOS))
+                        || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECENT_FAILURE_WINDOW_NANOS))
                 .count();
     }
 
     /** Returns the recent queueing delay of the fastest quorum of nodes, or 0 if there is no congestion. */
-    long quorumDelayNanos(Tick now) {
+    long quorumQueueingDelayNanos(Tick now) {
         long[] delays = new long[nodes.length];
         for (int node = 0; node < delays.length; node++) {
             NodeStats each = nodes[node];
             long silence =
                     each.requestsInFlight > 0 ? now.leastSince(each.awaitingResponseSince) - each.minResponseNanos : 0;
-            delays[node] = Math.max(each.decayedPeakDelayNanos(now), Math.min(silence, MAX_DELAY_NANOS));
+            delays[node] = Math.max(each.decayedPeakDelayNanos(now), Math.min(silence, MAX_QUEUEING_DELAY_NANOS));
         }
         Arrays.sort(delays);
-        return delays[quorum - 1] < MIN_DELAY_NANOS ? 0 : delays[quorum - 1];
+        return delays[quorum - 1] < CONGESTION_THRESHOLD_NANOS ? 0 : delays[quorum - 1];
     }
 
     private static final class NodeStats {
@@ -121,7 +121,7 @@ final class CongestionMonitor {
         }
 
         long decayedPeakDelayNanos(Tick now) {
-            return peakDelayNanos - now.leastSince(peakDelayAt) / DECAY_DIVISOR;
+            return peakDelayNanos - now.leastSince(peakDelayAt) / PEAK_DELAY_DECAY_DIVISOR;
         }
     }
 }

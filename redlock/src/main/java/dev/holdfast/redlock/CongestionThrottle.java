@@ -14,7 +14,7 @@ final class CongestionThrottle {
     private static final int PERMITS_PER_PERIOD = 8;
 
     private final Engine engine;
-    private final int periodInDelays;
+    private final int periodToCongestionDelayRatio;
     private final SequencedSet<Runnable> queuedActions = new LinkedHashSet<>(0);
 
     /** The number of actions that have run in the current period; 0 if no period is running. */
@@ -23,12 +23,12 @@ final class CongestionThrottle {
     /**
      * Creates a rate limiter.
      *
-     * @param periodInDelays the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
+     * @param periodToCongestionDelayRatio the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
      *     fewer requests all processes send
      */
-    private CongestionThrottle(Engine engine, int periodInDelays) {
+    private CongestionThrottle(Engine engine, int periodToCongestionDelayRatio) {
         this.engine = engine;
-        this.periodInDelays = periodInDelays;
+        this.periodToCongestionDelayRatio = periodToCongestionDelayRatio;
     }
 
     /**
@@ -62,7 +62,7 @@ final class CongestionThrottle {
             return false;
         }
         if (permitsUsed++ == 0) {
-            endPeriodAfter(periodInDelays * delay);
+            endPeriodAfter(periodToCongestionDelayRatio * delay);
         }
         return true;
     }
@@ -72,7 +72,7 @@ final class CongestionThrottle {
      * follows an outage.
      */
     private void endPeriodAfter(long nanos) {
-        long next = Math.min(nanos, 2 * CongestionMonitor.MIN_DELAY_NANOS);
+        long next = Math.min(nanos, 2 * CongestionMonitor.CONGESTION_THRESHOLD_NANOS);
         engine.schedule(next, () -> {
             if (nanos > next && engine.congestionDelayNanos() > 0) {
                 endPeriodAfter(nanos - next);

@@ -46,14 +46,14 @@ public final class Contender {
      * Resumes a lease that an earlier process saved; null unless {@link Redlock#resume} created this contender. If it
      * is set, {@link #slotContenders} is empty.
      */
-    private final @Nullable LeaseResumption resumption;
+    private final @Nullable LeaseResumption savedLeaseResumption;
 
-    private volatile boolean yieldsToOthers;
+    private volatile boolean yieldsToHigherPriorityWaiters;
 
     // Only listener callbacks, which run one at a time, use the fields below.
-    private final List<Acquisition> refusals = new ArrayList<>(1);
+    private final List<Acquisition> slotRefusals = new ArrayList<>(1);
     private int startedSlotCount = 1;
-    private @Nullable SlotListener winner;
+    private @Nullable SlotListener winningSlotListener;
     private Optional<Holder> lastReportedHolder = Optional.empty();
 
     /**
@@ -67,7 +67,7 @@ public final class Contender {
         this.lock = lock;
         this.listener = listener;
         this.startedAt = engine.now();
-        this.resumption = null;
+        this.savedLeaseResumption = null;
         int holders = lock.holders();
         int first = holders == 1 ? 0 : (int) (engine.environment.random().nextDouble() * holders);
         Serial listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
@@ -86,17 +86,17 @@ public final class Contender {
         this.listener = listener;
         this.startedAt = contenderContext.engine.now();
         this.slotContenders = List.of();
-        this.resumption = new LeaseResumption(
+        this.savedLeaseResumption = new LeaseResumption(
                 contenderContext, lock, slot, listener, contenderContext.engine.environment.callbacks());
     }
 
     /** Starts contending. Call it once. */
     public void start() {
-        if (resumption != null) {
-            resumption.start();
+        if (savedLeaseResumption != null) {
+            savedLeaseResumption.start();
             // Normally each slot starts when the previous one is refused. A lower-priority waiter joins the queue
             // without an attempt, so it gets no refusal and must start all slots at once.
-        } else if (yieldsToOthers) {
+        } else if (yieldsToHigherPriorityWaiters) {
             slotContenders.forEach(slot -> slot.start(Duration.ZERO));
         } else {
             slotContenders.getFirst().start(Duration.ZERO);
@@ -130,7 +130,7 @@ public final class Contender {
      * @hidden
      */
     public void stand(Standing standing, int preference, boolean isRequestingLock) {
-        yieldsToOthers = standing.headStartNanos(preference) > 0;
+        yieldsToHigherPriorityWaiters = standing.headStartForOthersNanos(preference) > 0;
         slotContenders.forEach(slot ->
                 slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
     }
@@ -143,7 +143,7 @@ public final class Contender {
      * @hidden
      */
     public void start(Duration standDown) {
-        if (standDown.isPositive() && resumption == null) {
+        if (standDown.isPositive() && savedLeaseResumption == null) {
             slotContenders.forEach(slot -> slot.start(standDown));
         } else {
             start();
@@ -153,8 +153,8 @@ public final class Contender {
     /** Stops contending. A lease that was acquired is released. */
     public void withdraw() {
         slotContenders.forEach(SlotContender::withdraw);
-        if (resumption != null) {
-            resumption.withdraw();
+        if (savedLeaseResumption != null) {
+            savedLeaseResumption.withdraw();
         }
     }
 
@@ -198,31 +198,31 @@ public final class Contender {
 
     /** Combines the events of one slot's contender with those of the others. The first slot that is acquired wins. */
     private final class SlotListener implements Listener {
-        private final int startIndex;
+        private final int slotContenderIndex;
 
-        SlotListener(int startIndex) {
-            this.startIndex = startIndex;
+        SlotListener(int slotContenderIndex) {
+            this.slotContenderIndex = slotContenderIndex;
         }
 
         @Override
         public void onResult(Acquisition result) {
-            if (winner != null) {
+            if (winningSlotListener != null) {
                 return; // Another slot has won. This one is being withdrawn, which releases any lease it got.
             }
             if (result instanceof Acquisition.Acquired) {
-                winner = this;
+                winningSlotListener = this;
                 for (int i = 0; i < slotContenders.size(); i++) {
-                    if (i != startIndex) {
+                    if (i != slotContenderIndex) {
                         slotContenders.get(i).withdraw();
                     }
                 }
                 finish(result);
                 return;
             }
-            refusals.add(result);
+            slotRefusals.add(result);
             startNextSlot();
-            if (refusals.size() == slotContenders.size()) {
-                finish(refusals.stream()
+            if (slotRefusals.size() == slotContenders.size()) {
+                finish(slotRefusals.stream()
                         .min(Comparator.comparing(Contender::retryAfter))
                         .orElseThrow());
             }
@@ -230,14 +230,14 @@ public final class Contender {
 
         @Override
         public void onLease(LeaseEvent event) {
-            if (winner == this) {
+            if (winningSlotListener == this) {
                 listener.onLease(event);
             }
         }
 
         @Override
         public void onRefusal(Acquisition refusal) {
-            if (winner == null) {
+            if (winningSlotListener == null) {
                 startNextSlot();
                 listener.onRefusal(refusal);
             }
@@ -246,14 +246,14 @@ public final class Contender {
         @Override
         public void onHolder(Optional<Holder> holder) {
             Optional<Holder> current = holder();
-            if (winner == null && !current.equals(lastReportedHolder)) {
+            if (winningSlotListener == null && !current.equals(lastReportedHolder)) {
                 lastReportedHolder = current;
                 listener.onHolder(current);
             }
         }
 
         private void startNextSlot() {
-            if (startIndex == startedSlotCount - 1 && startedSlotCount < slotContenders.size()) {
+            if (slotContenderIndex == startedSlotCount - 1 && startedSlotCount < slotContenders.size()) {
                 slotContenders.get(startedSlotCount).start(Duration.ZERO);
                 startedSlotCount++;
             }

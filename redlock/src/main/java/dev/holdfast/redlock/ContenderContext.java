@@ -22,14 +22,14 @@ final class ContenderContext {
     final CongestionThrottle standbyPollThrottle;
 
     /** The close handler of each contender that is waiting or holds a lease. */
-    private final Set<Runnable> closeHandlers = new HashSet<>();
+    private final Set<Runnable> engineCloseHandlers = new HashSet<>();
 
     /**
      * What earlier contenders have observed of each lock, by slot name. A crashed holder is detected by seeing its
      * record unchanged for a whole lease, so a caller that retries without waiting needs these observations. The cache
      * must be large enough for all keys that callers try in turn.
      */
-    private final Map<String, RecordWatch> cachedWatches = new LruMap<>(8192);
+    private final Map<String, RecordWatch> recordWatchesBySlotName = new LruMap<>(8192);
 
     /**
      * For each queued waiter, a function that polls the node with a given index. Sorted by waiter id, which is the
@@ -49,33 +49,33 @@ final class ContenderContext {
 
     /** Registers a handler that runs when the engine closes. Returns false if the engine is already closed. */
     boolean addCloseHandler(Runnable handler) {
-        return !engine.isClosed() && closeHandlers.add(handler);
+        return !engine.isClosed() && engineCloseHandlers.add(handler);
     }
 
     void removeCloseHandler(Runnable handler) {
-        closeHandlers.remove(handler);
+        engineCloseHandlers.remove(handler);
     }
 
     void runCloseHandlers() {
-        List.copyOf(closeHandlers).forEach(Runnable::run);
+        List.copyOf(engineCloseHandlers).forEach(Runnable::run);
     }
 
     /** Returns the cached observations of earlier contenders for this lock, or the given watch if there are none. */
     RecordWatch cachedWatchOrDefault(String lock, RecordWatch otherwise) {
-        return cachedWatches.getOrDefault(lock, otherwise);
+        return recordWatchesBySlotName.getOrDefault(lock, otherwise);
     }
 
     /** Caches the watch for later contenders, or evicts the cached one if the lock is free on all nodes. */
     void cacheWatch(String lock, RecordWatch watch) {
         if (watch.isTakenOnAnyNode()) {
-            cachedWatches.put(lock, watch);
+            recordWatchesBySlotName.put(lock, watch);
         } else {
-            cachedWatches.remove(lock);
+            recordWatchesBySlotName.remove(lock);
         }
     }
 
     /** Reads a lock's record from each node, and caches the observations for later contenders. */
-    void prefetchRecord(String lock) {
+    void prefetchLockRecord(String lock) {
         RecordWatch first = new RecordWatch(engine.rules, engine.nodeCount());
         for (int node = 0; node < engine.nodeCount(); node++) {
             int at = node;

@@ -28,12 +28,12 @@ final class Engine {
     final SafetyRules rules;
     final int quorum;
     /** Tracks which server is behind each Redis node's address; empty if Holdfast manages the nodes itself. */
-    final Optional<ExternalServerTracker> servers;
+    final Optional<ExternalServerTracker> externalServerTracker;
 
     final ValidityLimit validityLimit = new ValidityLimit();
 
     final ProcessExitDeadline processExitDeadline = new ProcessExitDeadline();
-    final RenewalRetries retries = new RenewalRetries();
+    final RenewalRetries renewalRetries = new RenewalRetries();
     final RequestBatcher batcher;
 
     private final List<LockNode> nodes;
@@ -44,7 +44,7 @@ final class Engine {
     private volatile boolean isFlushScheduled;
 
     // Set once, before the first task.
-    private IntConsumer onNodeStatusSuspect = _ -> {};
+    private IntConsumer onNodeStatusMayHaveChanged = _ -> {};
     private Runnable onClose = () -> {};
 
     // Only engine tasks use the fields below.
@@ -64,7 +64,7 @@ final class Engine {
         this.rules = rules;
         this.replyObserver = replyObserver;
         this.quorum = rules.quorum(nodes.size());
-        this.servers = nodes.stream().allMatch(ExternalNode.class::isInstance)
+        this.externalServerTracker = nodes.stream().allMatch(ExternalNode.class::isInstance)
                 ? Optional.of(new ExternalServerTracker(rules, nodes.size(), maxLeaseDuration.toNanos()))
                 : Optional.empty();
         this.congestionMonitor = new CongestionMonitor(nodes.size(), quorum, environment.now());
@@ -82,8 +82,8 @@ final class Engine {
      * Sets the handler that receives the index of a Redis node whose status should be checked again, for example
      * because it was unreachable or refused to vote.
      */
-    void onNodeStatusSuspect(IntConsumer task) {
-        onNodeStatusSuspect = task;
+    void onNodeStatusMayHaveChanged(IntConsumer task) {
+        onNodeStatusMayHaveChanged = task;
     }
 
     /** Sets the handler that runs when the engine closes. */
@@ -166,7 +166,7 @@ final class Engine {
         if (!closed) {
             closed = true;
             runAfterTask(() -> nodes.forEach(LockNode::close));
-            servers.ifPresent(all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
+            externalServerTracker.ifPresent(all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
             onClose.run();
         }
     }
@@ -215,8 +215,8 @@ final class Engine {
             run(() -> onReply.accept(new Reply.Unreachable("closed")));
             return;
         }
-        if (servers.isPresent()) {
-            sendExternal(servers.get(), node, request, onReply);
+        if (externalServerTracker.isPresent()) {
+            sendToExternalNode(externalServerTracker.get(), node, request, onReply);
             return;
         }
         Tick sent = now();
@@ -227,51 +227,51 @@ final class Engine {
             replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
-                deliver(node, reply, onReply);
+                deliverReply(node, reply, onReply);
             });
         });
         flushLater();
     }
 
-    private void sendExternal(ExternalServerTracker all, int node, Request request, Consumer<Reply> onReply) {
+    private void sendToExternalNode(ExternalServerTracker all, int node, Request request, Consumer<Reply> onReply) {
         if (all.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
-            onNodeStatusSuspect.accept(node); // Triggers the first probe if the engine has not been started.
+            onNodeStatusMayHaveChanged.accept(node); // Triggers the first probe if the engine has not been started.
             return;
         }
         Tick sent = now();
-        boolean isVote = isVoteRequest(request);
+        boolean isVote = isQuorumRequest(request);
         String noVoteReason = isVote ? all.noVoteReason(node, sent) : "";
         if (!noVoteReason.isEmpty()) {
             Reply refusal = new Reply.NoVote(noVoteReason);
             runAfterTask(() -> replyObserver.onReply(node, request, refusal, 0));
-            run(() -> deliver(node, refusal, onReply));
+            run(() -> deliverReply(node, refusal, onReply));
             return;
         }
         congestionMonitor.onRequest(node, sent);
-        external(node).vote(request, (reply, voter) -> {
+        externalNode(node).vote(request, (reply, voter) -> {
             Tick received = now();
             long responseNanos = received.mostSince(sent);
             replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
-                boolean counts = voter.map(all::recordVoterAndCheck).orElse(true) || !isVote;
+                boolean counts = voter.map(all::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
                 // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
                 // that server has executed the request, and the caller must still send it a release.
-                deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
+                deliverReply(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
                         && !voter.get()
                                 .members()
                                 .equals(all.probeResults().probeResultAt(node).members())) {
-                    onNodeStatusSuspect.accept(node);
+                    onNodeStatusMayHaveChanged.accept(node);
                 }
             });
         });
         flushLater();
     }
 
-    /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link CongestionMonitor#quorumDelayNanos}. */
+    /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link CongestionMonitor#quorumQueueingDelayNanos}. */
     long congestionDelayNanos() {
-        return congestionMonitor.quorumDelayNanos(now());
+        return congestionMonitor.quorumQueueingDelayNanos(now());
     }
 
     /** Whether the node has stopped responding. See {@link CongestionMonitor#isFailing}. */
@@ -285,7 +285,7 @@ final class Engine {
     }
 
     /** Whether the reply to this request counts towards a quorum that a lease or a waiter relies on. */
-    private static boolean isVoteRequest(Request request) {
+    private static boolean isQuorumRequest(Request request) {
         return request instanceof Request.Acquire
                 || request instanceof Request.Renew
                 || request instanceof Request.Commit
@@ -297,14 +297,14 @@ final class Engine {
      * Returns the external Redis server that last voted at this node's address; empty if Holdfast manages the nodes.
      * Inside the callback for a vote, that is the server that sent the vote.
      */
-    Optional<Voter> voter(int node) {
-        return servers.isPresent() ? servers.get().lastVoter(node) : Optional.empty();
+    Optional<Voter> lastRespondingServer(int node) {
+        return externalServerTracker.isPresent() ? externalServerTracker.get().lastVoter(node) : Optional.empty();
     }
 
     /** Probes an external node's status. The response arrives in a separate task, unless the engine is closed. */
     void probe(int node, Look look, Consumer<Sight> onResult) {
         Tick sent = now();
-        runAfterTask(() -> external(node).look(look, sight -> {
+        runAfterTask(() -> externalNode(node).look(look, sight -> {
             replyObserver.onReply(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
             run(() -> {
                 if (!closed) {
@@ -317,14 +317,14 @@ final class Engine {
 
     /** Applies a membership change to an external node, and runs a task if the change took effect. */
     void applyMembershipChange(int node, Change change, Runnable onChanged) {
-        runAfterTask(() -> external(node).change(change, changed -> {
+        runAfterTask(() -> externalNode(node).change(change, changed -> {
             if (changed) {
                 run(onChanged);
             }
         }));
     }
 
-    private ExternalNode external(int node) {
+    private ExternalNode externalNode(int node) {
         return (ExternalNode) nodes.get(node);
     }
 
@@ -337,8 +337,8 @@ final class Engine {
                         change -> run(() -> {
                             // Ignore notifications from an external server whose votes do not count. Otherwise each of
                             // them would trigger a useless attempt to acquire the lock.
-                            if (servers.isEmpty()
-                                    || servers.get().noVoteReason(node, now()).isEmpty()) {
+                            if (externalServerTracker.isEmpty()
+                                    || externalServerTracker.get().noVoteReason(node, now()).isEmpty()) {
                                 onChange.accept(change);
                             }
                         }));
@@ -354,14 +354,14 @@ final class Engine {
         }
     }
 
-    private void deliver(int node, Reply reply, Consumer<Reply> onReply) {
+    private void deliverReply(int node, Reply reply, Consumer<Reply> onReply) {
         switch (reply) {
             case Reply.Granted granted -> recordSeenToken(granted.number());
             case Reply.Held held -> recordSeenToken(held.number());
             case Reply.Observed observed -> recordSeenToken(observed.number());
             case Reply.Overtaken overtaken -> recordSeenToken(overtaken.number());
             case Reply.Admitted admitted -> recordSeenToken(admitted.max());
-            case Reply.NoVote _, Reply.Unreachable _ -> onNodeStatusSuspect.accept(node);
+            case Reply.NoVote _, Reply.Unreachable _ -> onNodeStatusMayHaveChanged.accept(node);
             case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
         }
         onReply.accept(reply);

@@ -48,13 +48,13 @@ final class EngineLeaseStore {
                 "\n",
                 nodeSet,
                 addresses,
-                "" + engine.servers.isPresent(),
+                "" + engine.externalServerTracker.isPresent(),
                 "" + engine.maxLeaseDuration.toNanos(),
                 holder));
         this.nodeSetFingerprint = Base64.getEncoder().encodeToString(Arrays.copyOf(digest, 18));
         for (LoadedLease loadedLease : savedLeases.take(
                 lease -> engine.rules.isSavedForSameNodes(lease.nodeSetFingerprint(), nodeSetFingerprint))) {
-            if (loadedLease.lease().keptUntil().isPresent()) {
+            if (loadedLease.lease().keepForEndsAt().isPresent()) {
                 unfinishedReleases.add(loadedLease);
             } else {
                 resumableLeases.merge(
@@ -62,7 +62,7 @@ final class EngineLeaseStore {
                                 loadedLease.lease().lockName(),
                                 loadedLease.lease().slot()),
                         loadedLease,
-                        EngineLeaseStore::keepNewer);
+                        EngineLeaseStore::keepNewerAndEraseOlder);
             }
         }
     }
@@ -71,13 +71,13 @@ final class EngineLeaseStore {
      * Of two saved leases for one slot, returns the one with the greater fencing token and erases the other. A process
      * may have reacquired a slot before it noticed that its earlier lease had expired.
      */
-    private static LoadedLease keepNewer(LoadedLease one, LoadedLease other) {
+    private static LoadedLease keepNewerAndEraseOlder(LoadedLease one, LoadedLease other) {
         boolean isOneLater = one.lease().token() > other.lease().token();
         (isOneLater ? other : one).fileEntry().erase();
         return isOneLater ? one : other;
     }
 
-    synchronized List<SavedLeases.Entry> entries() {
+    synchronized List<SavedLeases.Entry> listResumableLeases() {
         return resumableLeases.values().stream()
                 .map(LoadedLease::lease)
                 .map(it -> new SavedLeases.Entry(
@@ -86,7 +86,7 @@ final class EngineLeaseStore {
     }
 
     /** Removes and returns the lease that an earlier process saved for this slot, so that only one caller gets it. */
-    synchronized Optional<LoadedLease> take(String lock, int slot) {
+    synchronized Optional<LoadedLease> takeResumableLease(String lock, int slot) {
         return Optional.ofNullable(resumableLeases.remove(new SlotKey(lock, slot)));
     }
 

@@ -21,7 +21,7 @@ final class ExternalServerTracker {
 
     private final SafetyRules rules;
     private final long maxLeaseNanos;
-    private final List<AddressState> addresses;
+    private final List<AddressState> addressStatesByNode;
     private Sights probeResults;
 
     /**
@@ -32,13 +32,13 @@ final class ExternalServerTracker {
     ExternalServerTracker(SafetyRules rules, int nodes, long maxLeaseNanos) {
         this.rules = rules;
         this.maxLeaseNanos = maxLeaseNanos;
-        this.addresses = Stream.generate(AddressState::new).limit(nodes).toList();
+        this.addressStatesByNode = Stream.generate(AddressState::new).limit(nodes).toList();
         this.probeResults = collectProbeResults();
     }
 
     private Sights collectProbeResults() {
         return new Sights(
-                rules, addresses.stream().map(at -> at.lastProbeResult).toList());
+                rules, addressStatesByNode.stream().map(at -> at.lastProbeResult).toList());
     }
 
     /** The latest probe result of each node. */
@@ -52,15 +52,15 @@ final class ExternalServerTracker {
      * retries.
      */
     boolean needsNewConnection(int node, Tick now) {
-        AddressState addressState = addresses.get(node);
-        return addressState.reachedAt == null
-                || probeResults.countedVoter(node).isEmpty()
-                || now.mostSince(addressState.reachedAt) >= maxLeaseNanos / 5;
+        AddressState addressState = addressStatesByNode.get(node);
+        return addressState.lastReachedOnNewConnectionAt == null
+                || probeResults.acceptedVoter(node).isEmpty()
+                || now.mostSince(addressState.lastReachedOnNewConnectionAt) >= maxLeaseNanos / 5;
     }
 
     /** Records the result of a probe that was sent at {@code sent}. */
     void recordProbeResult(int node, boolean usedNewConnection, Tick sent, Sight sight) {
-        AddressState addressState = addresses.get(node);
+        AddressState addressState = addressStatesByNode.get(node);
         if (usedNewConnection && !sight.run().isEmpty()) {
             addressState.recordReachedServer(sight.run(), sent);
         }
@@ -68,35 +68,35 @@ final class ExternalServerTracker {
                 && sent.leastSince(addressState.earlierServerReappearedAt) < 2 * maxLeaseNanos;
         addressState.lastProbeResult = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
         probeResults = collectProbeResults();
-        for (int each = 0; each < addresses.size(); each++) {
+        for (int each = 0; each < addressStatesByNode.size(); each++) {
             // If a probe could not reach the server, keep counting its votes, because the existing connection may still
             // work.
             if (!(probeResults.probeResultAt(each).status() instanceof Reply.Unreachable)) {
-                addresses.get(each).countedGeneration =
-                        probeResults.countedVoter(each).map(Voter::generation).orElse("");
+                addressStatesByNode.get(each).acceptedServerGeneration =
+                        probeResults.acceptedVoter(each).map(Voter::generation).orElse("");
             }
         }
     }
 
     /** Returns why this process must not request a vote from the node now; empty if it may. */
     String noVoteReason(int node, Tick now) {
-        AddressState addressState = addresses.get(node);
-        if (addressState.countedGeneration.isEmpty() || addressState.reachedAt == null) {
+        AddressState addressState = addressStatesByNode.get(node);
+        if (addressState.acceptedServerGeneration.isEmpty() || addressState.lastReachedOnNewConnectionAt == null) {
             return probeResults.objection(node);
         }
-        return rules.isProbeRecent(addressState.reachedAt, now, maxLeaseNanos) ? "" : STALE_PROBE_REASON;
+        return rules.isProbeRecent(addressState.lastReachedOnNewConnectionAt, now, maxLeaseNanos) ? "" : STALE_PROBE_REASON;
     }
 
     /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */
-    boolean recordVoterAndCheck(Voter voter) {
-        AddressState addressState = addresses.get(voter.place());
+    boolean recordVoterAndCheckIfExpected(Voter voter) {
+        AddressState addressState = addressStatesByNode.get(voter.place());
         addressState.lastVoter = Optional.of(voter);
-        return rules.isSameServer(addressState.countedGeneration, voter.generation());
+        return rules.isSameServer(addressState.acceptedServerGeneration, voter.generation());
     }
 
     /** The server that sent the node's last vote. */
     Optional<Voter> lastVoter(int node) {
-        return addresses.get(node).lastVoter;
+        return addressStatesByNode.get(node).lastVoter;
     }
 
     /**
@@ -104,14 +104,14 @@ final class ExternalServerTracker {
      * has.
      */
     boolean deferUntilFirstProbe(int node, Runnable request) {
-        List<Runnable> deferredRequests = addresses.get(node).deferredRequests;
+        List<Runnable> deferredRequests = addressStatesByNode.get(node).deferredRequests;
         return deferredRequests != null && deferredRequests.add(request);
     }
 
     /** Runs the node's deferred requests, and stops deferring new ones. */
     void runDeferredRequests(int node) {
-        List<Runnable> deferredRequests = addresses.get(node).deferredRequests;
-        addresses.get(node).deferredRequests = null;
+        List<Runnable> deferredRequests = addressStatesByNode.get(node).deferredRequests;
+        addressStatesByNode.get(node).deferredRequests = null;
         if (deferredRequests != null) {
             deferredRequests.forEach(Runnable::run);
         }
@@ -121,7 +121,7 @@ final class ExternalServerTracker {
     private static final class AddressState {
         private Sight lastProbeResult = Sight.without(new Reply.Unreachable("status not known yet"));
         /** The generation (the id of a server and its data) from which votes are accepted; empty if there is none. */
-        private String countedGeneration = "";
+        private String acceptedServerGeneration = "";
 
         private Optional<Voter> lastVoter = Optional.empty();
         private @Nullable List<Runnable> deferredRequests = new ArrayList<>();
@@ -130,7 +130,7 @@ final class ExternalServerTracker {
         private String runId = "";
 
         /** The send time of the last probe that reached a server on a new connection. */
-        private @Nullable Tick reachedAt;
+        private @Nullable Tick lastReachedOnNewConnectionAt;
 
         private final Map<String, Boolean> earlierRunIds = new LruMap<>(16);
         /**
@@ -146,7 +146,7 @@ final class ExternalServerTracker {
                 earlierRunIds.put(runId, true);
                 runId = reachedRunId;
             }
-            reachedAt = at;
+            lastReachedOnNewConnectionAt = at;
         }
     }
 }

@@ -31,7 +31,7 @@ public final class Lease implements AutoCloseable {
     private final CompletableFuture<Void> grantedValidityExpired = new CompletableFuture<>();
 
     // Only engine tasks use the fields below.
-    private final LeaseRenewer renewal;
+    private final LeaseRenewer renewer;
     private Consumer<LeaseEvent> listener = _ -> {};
 
     /** Whether the caller has received this lease, which it has not during {@code lockDelay}. */
@@ -42,7 +42,7 @@ public final class Lease implements AutoCloseable {
         this.observer = observer;
         this.claim = state.claim;
         this.state = state;
-        this.renewal = new LeaseRenewer(engine, state, watch, new RenewerListener());
+        this.renewer = new LeaseRenewer(engine, state, watch, new RenewerListener());
     }
 
     /** The lock's name. */
@@ -110,7 +110,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public boolean promiseAll(Duration time) {
-        return state.grantBeyondLease(engine.now().plus(NANOSECONDS.convert(time)));
+        return state.grantValidityEvenBeyondLease(engine.now().plus(NANOSECONDS.convert(time)));
     }
 
     /**
@@ -123,7 +123,7 @@ public final class Lease implements AutoCloseable {
      */
     public CompletableFuture<Void> stopPromising() {
         state.stopExtendingValidity();
-        engine.run(renewal::onHandOver);
+        engine.run(renewer::onHandOverStarted);
         return grantedValidityExpired.copy();
     }
 
@@ -155,7 +155,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public Duration promisedFor() {
-        return Duration.ofNanos(Math.max(0, state.remainingGrantNanos(engine.now())));
+        return Duration.ofNanos(Math.max(0, state.remainingGrantedValidityNanos(engine.now())));
     }
 
     /**
@@ -229,7 +229,7 @@ public final class Lease implements AutoCloseable {
         LeaseTiming requestedTiming = engine.validatedTiming(Lock.key(lock(), leaseDuration));
         CompletableFuture<Renewal> result = new CompletableFuture<>();
         engine.run(
-                () -> renewal.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
+                () -> renewer.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
         return result;
     }
 
@@ -273,7 +273,7 @@ public final class Lease implements AutoCloseable {
      * @hidden
      */
     public void reserveAtLeast(Duration time) {
-        claim.setMinReservationMillis(time.toMillis());
+        claim.setMinSuccessorReservationMillis(time.toMillis());
     }
 
     private CompletableFuture<Boolean> release(String successor, Departure departure, long keepForMillis) {
@@ -326,7 +326,7 @@ public final class Lease implements AutoCloseable {
      */
     public void limit(Optional<Duration> bound) {
         state.setMaxHold(bound);
-        engine.run(renewal::reschedule);
+        engine.run(renewer::reschedule);
     }
 
     // The methods below run in engine tasks.
@@ -334,21 +334,21 @@ public final class Lease implements AutoCloseable {
     /** Starts the automatic renewals. {@code maxHold} starts only with {@link #markDeliveredToCaller}. */
     void startRenewing(Consumer<LeaseEvent> events) {
         listener = events;
-        renewal.start();
+        renewer.start();
     }
 
     /** Starts the automatic renewals of a resumed lease, beginning with an immediate one. */
     void startRenewingResumed(Consumer<LeaseEvent> events) {
         listener = events;
         isDeliveredToCaller = true;
-        renewal.startResumed();
+        renewer.startResumed();
     }
 
     /** Marks the lease as delivered to the caller, which starts {@code maxHold}. */
     void markDeliveredToCaller() {
         isDeliveredToCaller = true;
         state.startMaxHoldAt(engine.now());
-        renewal.reschedule();
+        renewer.reschedule();
     }
 
     Tick heldSince() {
@@ -356,8 +356,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /** Counts a node's acknowledgement of the acquisition that arrives after a quorum has already granted the lock. */
-    void acknowledge(int node, Tick sent, Tick now, LeaseTiming requestedTiming) {
-        renewal.acknowledge(node, sent, now, requestedTiming);
+    void recordLateAcknowledgement(int node, Tick sent, Tick now, LeaseTiming requestedTiming) {
+        renewer.recordAcknowledgement(node, sent, now, requestedTiming);
     }
 
     /**
@@ -365,17 +365,17 @@ public final class Lease implements AutoCloseable {
      * released on the Redis nodes only after the validity that was granted to the application has expired.
      */
     void endAsLost() {
-        Ending ending = renewal.shouldRenew() ? Ending.LOST : Ending.OVERDUE;
+        Ending ending = renewer.shouldRenew() ? Ending.LOST : Ending.OVERDUE;
         if (state.end(ending, 0)) {
             onEnded(ending, engine.now());
-            releaseAfterGrantedValidity();
+            releaseOnceGrantedValidityExpires();
         }
     }
 
-    private void releaseAfterGrantedValidity() {
-        long remainingGrantNanos = state.remainingGrantNanos(engine.now());
+    private void releaseOnceGrantedValidityExpires() {
+        long remainingGrantNanos = state.remainingGrantedValidityNanos(engine.now());
         if (remainingGrantNanos > 0) {
-            engine.schedule(remainingGrantNanos, this::releaseAfterGrantedValidity);
+            engine.schedule(remainingGrantNanos, this::releaseOnceGrantedValidityExpires);
         } else {
             releaseOnNodes(isDeliveredToCaller ? Departure.VANISHED : Departure.UNREPORTED, "", _ -> {});
         }
@@ -391,7 +391,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private void onEnded(Ending ending, Tick at) {
-        renewal.stop();
+        renewer.stop();
         if (isDeliveredToCaller) {
             long held = at.mostSince(heldSince()) + Math.min(state.remainingNanos(at), 0);
             engine.runAfterTask(() -> observer.ended(lock(), ending, held));
@@ -410,7 +410,7 @@ public final class Lease implements AutoCloseable {
         }
 
         @Override
-        public void onRenewalDecided(Renewal outcome, long tookNanos) {
+        public void onRenewalOutcome(Renewal outcome, long tookNanos) {
             engine.runAfterTask(() -> observer.renewed(lock(), outcome, tookNanos));
         }
 

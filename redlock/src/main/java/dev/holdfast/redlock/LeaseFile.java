@@ -75,7 +75,7 @@ final class LeaseFile {
     private final TreeMap<Integer, Deque<Integer>> freeCellsBySize = new TreeMap<>();
 
     private ByteBuffer content;
-    private int endOffset = CELL_ALIGNMENT_BYTES;
+    private int endOfCellsOffset = CELL_ALIGNMENT_BYTES;
     private long writeCount;
     private boolean hasReportedFull;
     private volatile boolean closed;
@@ -226,8 +226,8 @@ final class LeaseFile {
 
         private boolean writeToFreeCell(byte[] bytes, int needed) {
             if (!freeCellsBySize.containsKey(needed) && ensureSpaceAtEnd(needed)) {
-                addFreeCell(endOffset, needed);
-                endOffset += needed;
+                addFreeCell(endOfCellsOffset, needed);
+                endOfCellsOffset += needed;
             }
             Map.Entry<Integer, Deque<Integer>> fitting = freeCellsBySize.ceilingEntry(needed);
             if (fitting == null) {
@@ -287,15 +287,15 @@ final class LeaseFile {
      */
     private boolean ensureSpaceAtEnd(int bytes) {
         int size = content.capacity();
-        if (endOffset + bytes <= size) {
+        if (endOfCellsOffset + bytes <= size) {
             return true;
         }
         try {
-            if (endOffset + bytes > storage.maxBytes()) {
+            if (endOfCellsOffset + bytes > storage.maxBytes()) {
                 throw new IOException("the file has its largest size");
             }
             content = storage.growTo(
-                    Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOffset + bytes, storage.maxBytes()));
+                    Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOfCellsOffset + bytes, storage.maxBytes()));
             return true;
         } catch (IOException e) {
             if (!hasReportedFull) {

@@ -16,14 +16,14 @@ import org.jspecify.annotations.Nullable;
 final class LeaseRenewer {
 
     /** The loss of a lease is reported this long before its validity ends, so that the report is never late. */
-    private static final long EXPIRY_MARGIN_NANOS = 5_000_000;
+    private static final long EARLY_LOSS_REPORT_MARGIN_NANOS = 5_000_000;
 
     private final Engine engine;
     private final LeaseState state;
     private final Claim claim;
-    private final RecordWatch watch;
+    private final RecordWatch recordWatch;
     private final Listener listener;
-    private final RequestBatcher.Participant batchParticipant;
+    private final RequestBatcher.BatchableTask batchedRenewalTask;
     private final Runnable renewWithShortenedLease = this::renewWithShortenedLease;
     private final Runnable retryCallback = this::onTimer;
     private Environment.@Nullable Timer timer;
@@ -38,7 +38,7 @@ final class LeaseRenewer {
     /** The number of renewals in flight, by node index. Each one gets a reply eventually, if only a timeout. */
     private final int[] renewalsInFlight;
 
-    private boolean atRisk;
+    private boolean isAtRiskOfExpiry;
     private boolean isPastMaxHold;
 
     /** Whether the lease was resumed, and no quorum has renewed it since. */
@@ -48,7 +48,7 @@ final class LeaseRenewer {
     interface Listener {
         void onEvent(LeaseEvent event);
 
-        void onRenewalDecided(Renewal outcome, long tookNanos);
+        void onRenewalOutcome(Renewal outcome, long tookNanos);
 
         /** Called during a hand-over, once the validity granted to the application has expired. */
         void onGrantedValidityExpired();
@@ -60,20 +60,20 @@ final class LeaseRenewer {
         this.engine = engine;
         this.state = state;
         this.claim = state.claim;
-        this.watch = watch;
+        this.recordWatch = watch;
         this.listener = listener;
         this.lastPeriodicRenewalAt = state.heldSince();
         this.renewalsInFlight = new int[engine.nodeCount()];
-        this.batchParticipant = engine.batcher.newParticipant(round -> checkAndRenew(engine.now(), round));
+        this.batchedRenewalTask = engine.batcher.newBatchableTask(round -> checkAndRenew(engine.now(), round));
     }
 
     /** Whether the lease has expired, or has too little time left to be continued. */
     static boolean hasExpired(Engine engine, LeaseState state, Tick now) {
-        return !engine.rules.mayStillRenew(state.remainingNanos(now) - EXPIRY_MARGIN_NANOS);
+        return !engine.rules.mayStillRenew(state.remainingNanos(now) - EARLY_LOSS_REPORT_MARGIN_NANOS);
     }
 
     void start() {
-        registerNextRenewal();
+        registerNextRenewalWithBatcher();
         scheduleTimer(engine.now());
         engine.processExitDeadline.addListener(renewWithShortenedLease);
     }
@@ -86,7 +86,7 @@ final class LeaseRenewer {
         engine.processExitDeadline.addListener(renewWithShortenedLease);
         awaitsFirstRenewalAfterResume = true;
         lastPeriodicRenewalAt = engine.now().plus(-state.timing.renewEvery());
-        registerNextRenewal();
+        registerNextRenewalWithBatcher();
         onTimer();
     }
 
@@ -103,8 +103,8 @@ final class LeaseRenewer {
 
     void stop() {
         engine.processExitDeadline.removeListener(renewWithShortenedLease);
-        engine.retries.remove(retryCallback);
-        batchParticipant.cancel();
+        engine.renewalRetries.remove(retryCallback);
+        batchedRenewalTask.cancel();
         if (timer != null) {
             timer.cancel();
         }
@@ -119,8 +119,8 @@ final class LeaseRenewer {
         renew(engine.allNodes(), onDecided);
     }
 
-    void onHandOver() {
-        checkGrantedValidity(engine.now());
+    void onHandOverStarted() {
+        notifyIfGrantedValidityExpired(engine.now());
         reschedule();
         if (isPastMaxHold) {
             renew(engine.allNodes(), _ -> {}); // Renewals stopped at maxHold, so the lease may be about to expire.
@@ -133,7 +133,7 @@ final class LeaseRenewer {
      */
     void reschedule() {
         Tick now = engine.now();
-        if (!state.hasEnded() && shouldRenew() && state.remainingNanos(now) > EXPIRY_MARGIN_NANOS) {
+        if (!state.hasEnded() && shouldRenew() && state.remainingNanos(now) > EARLY_LOSS_REPORT_MARGIN_NANOS) {
             scheduleTimer(now);
         }
     }
@@ -145,7 +145,7 @@ final class LeaseRenewer {
     private void onTimer() {
         Tick now = engine.now();
         if (!state.hasEnded() && shouldRenew() && now.mostSince(lastPeriodicRenewalAt) >= state.timing.renewEvery()) {
-            batchParticipant.runBatch(now);
+            batchedRenewalTask.runBatch(now);
         } else {
             checkAndRenew(now, null);
         }
@@ -156,8 +156,8 @@ final class LeaseRenewer {
         return !isPastMaxHold || !state.canExtendValidity();
     }
 
-    private void registerNextRenewal() {
-        batchParticipant.scheduleRenewal(lastPeriodicRenewalAt, state.timing.renewEvery(), aheadOfScheduleNanos);
+    private void registerNextRenewalWithBatcher() {
+        batchedRenewalTask.scheduleRenewal(lastPeriodicRenewalAt, state.timing.renewEvery(), aheadOfScheduleNanos);
     }
 
     /**
@@ -173,9 +173,9 @@ final class LeaseRenewer {
             listener.onLeaseExpired();
             return;
         }
-        checkGrantedValidity(now);
-        checkMaxHold(now);
-        checkRisk(now);
+        notifyIfGrantedValidityExpired(now);
+        notifyIfMaxHoldExceeded(now);
+        notifyIfAtRiskOfExpiry(now);
         BitSet nodes = nodesToRenew(now, round);
         scheduleTimer(now);
         if (!nodes.isEmpty()) {
@@ -190,16 +190,16 @@ final class LeaseRenewer {
             // slow.
             next = Math.min(next, state.timing.operationTimeout());
         }
-        if (!atRisk) {
+        if (!isAtRiskOfExpiry) {
             next = Math.min(next, state.acknowledgedValidityNanos(now) - state.timing.riskBudget());
         }
-        if (left > EXPIRY_MARGIN_NANOS) {
-            next = Math.min(next, left - EXPIRY_MARGIN_NANOS);
+        if (left > EARLY_LOSS_REPORT_MARGIN_NANOS) {
+            next = Math.min(next, left - EARLY_LOSS_REPORT_MARGIN_NANOS);
         }
         if (state.canExtendValidity() && !isPastMaxHold) {
             next = Math.min(next, state.nanosUntilMaxHold(now));
         }
-        long remainingGrantNanos = state.canExtendValidity() ? 0 : state.remainingGrantNanos(now);
+        long remainingGrantNanos = state.canExtendValidity() ? 0 : state.remainingGrantedValidityNanos(now);
         if (remainingGrantNanos > 0) {
             next = Math.min(next, remainingGrantNanos);
         }
@@ -209,23 +209,23 @@ final class LeaseRenewer {
         timer = engine.schedule(Math.max(next, 1), this::onTimer);
     }
 
-    private void checkGrantedValidity(Tick now) {
-        if (!state.canExtendValidity() && state.remainingGrantNanos(now) <= 0) {
+    private void notifyIfGrantedValidityExpired(Tick now) {
+        if (!state.canExtendValidity() && state.remainingGrantedValidityNanos(now) <= 0) {
             listener.onGrantedValidityExpired();
         }
     }
 
-    private void checkMaxHold(Tick now) {
+    private void notifyIfMaxHoldExceeded(Tick now) {
         if (state.canExtendValidity() && !isPastMaxHold && state.nanosUntilMaxHold(now) <= 0) {
             isPastMaxHold = true;
             listener.onEvent(new LeaseEvent.Overdue(Duration.ofNanos(state.remainingNanos(now))));
         }
     }
 
-    private void checkRisk(Tick now) {
+    private void notifyIfAtRiskOfExpiry(Tick now) {
         long left = state.remainingNanos(now);
-        if (!atRisk && state.acknowledgedValidityNanos(now) <= state.timing.riskBudget()) {
-            atRisk = true;
+        if (!isAtRiskOfExpiry && state.acknowledgedValidityNanos(now) <= state.timing.riskBudget()) {
+            isAtRiskOfExpiry = true;
             listener.onEvent(new LeaseEvent.AtRisk(Duration.ofNanos(left)));
         }
     }
@@ -242,7 +242,7 @@ final class LeaseRenewer {
         if (round != null) {
             aheadOfScheduleNanos += state.timing.renewEvery() - round.startedAt.mostSince(lastPeriodicRenewalAt);
             lastPeriodicRenewalAt = round.startedAt;
-            registerNextRenewal();
+            registerNextRenewalWithBatcher();
         }
         long upToDateValidityNanos =
                 engine.rules.acknowledgementValidityNanos(state.timing) - state.timing.renewEvery();
@@ -261,27 +261,27 @@ final class LeaseRenewer {
             return;
         }
         RenewalRound round = new RenewalRound(nodes.cardinality(), onDecided);
-        long leaseMillis = state.nextLeaseMillis(round.sentAt);
+        long leaseMillis = state.leaseMillisForNextRenewal(round.sentAt);
         nodes.stream().forEach(node -> renewalsInFlight[node]++);
         nodes.stream()
                 .forEach(node -> engine.send(
                         node,
-                        claim.newRenewRequest(watch.expiryWitness(node, round.sentAt), state.token, leaseMillis),
+                        claim.newRenewRequest(recordWatch.leaseExpiryEvidence(node, round.sentAt), state.token, leaseMillis),
                         reply -> round.onReply(node, reply)));
     }
 
     /** Records a node's acknowledgement. Returns false if it is ignored because the lease has ended or expired. */
-    boolean acknowledge(int node, Tick sentAt, Tick now, LeaseTiming requestedTiming) {
+    boolean recordAcknowledgement(int node, Tick sentAt, Tick now, LeaseTiming requestedTiming) {
         if (state.hasEnded() || !engine.rules.mayStillRenew(state.remainingNanos(now))) {
             return false;
         }
-        boolean cancels = state.acknowledge(node, sentAt, now, requestedTiming);
+        boolean cancels = state.recordAcknowledgement(node, sentAt, now, requestedTiming);
         if (cancels && timer != null) { // A cancelled vote may end the lease earlier, so check it again at once.
             timer.cancel();
             timer = engine.schedule(0, this::onTimer);
         }
-        if (atRisk && state.acknowledgedValidityNanos(now) > state.timing.riskBudget()) {
-            atRisk = false;
+        if (isAtRiskOfExpiry && state.acknowledgedValidityNanos(now) > state.timing.riskBudget()) {
+            isAtRiskOfExpiry = false;
             listener.onEvent(new LeaseEvent.Recovered(Duration.ofNanos(state.remainingNanos(now))));
         }
         return true;
@@ -290,13 +290,13 @@ final class LeaseRenewer {
     /** Counts the replies to one set of renewal requests, and decides the outcome. */
     private final class RenewalRound {
         private final Consumer<Renewal> onDecided;
-        private final List<NodeFault> faults = new ArrayList<>(0);
+        private final List<NodeFault> nodeFaults = new ArrayList<>(0);
         private final Tick sentAt = engine.now();
         private final LeaseTiming requestTiming = claim.timing;
         private final int requestCount;
         private int pendingReplies;
         private int acknowledgedCount;
-        private boolean decided;
+        private boolean isOutcomeDecided;
 
         RenewalRound(int asked, Consumer<Renewal> onDecided) {
             this.requestCount = asked;
@@ -309,14 +309,14 @@ final class LeaseRenewer {
             renewalsInFlight[node]--;
             claim.onWriteReply(node, sentAt, reply);
             switch (reply) {
-                case Reply.Done() -> acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
+                case Reply.Done() -> acknowledgedCount += recordAcknowledgement(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.NoVote stored
                 when stored.equals(Reply.NoVote.STORED)
-                        && engine.rules.mayExtendVote(claim.remainingValidityNanosOn(node, now)) ->
-                    acknowledgedCount += acknowledge(node, sentAt, now, requestTiming) ? 1 : 0;
+                        && engine.rules.mayQuarantinedNodeExtendVote(claim.remainingValidityNanosOn(node, now)) ->
+                    acknowledgedCount += recordAcknowledgement(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.Held held -> {
-                    watch.recordObservation(node, held.record(), held.number(), now);
-                    claim.releaseLeftover(node, held.record());
+                    recordWatch.recordObservation(node, held.record(), held.number(), now);
+                    claim.releaseIfOwnStaleRecord(node, held.record());
                     recordFault(node, "another holder has the lock");
                 }
                 case Reply.NoVote(var reason) -> recordFault(node, reason);
@@ -326,39 +326,39 @@ final class LeaseRenewer {
             }
             pendingReplies--;
             if (state.validFor().isZero()) {
-                decide(new Renewal.Lost());
+                reportOutcomeOnce(new Renewal.Lost());
             } else if (acknowledgedCount >= engine.quorum) {
                 boolean hasOtherPeriod = state.timing.renewEvery() != requestTiming.renewEvery();
                 // Adopt a longer lease duration only after a quorum has acknowledged it. Otherwise the time left of the
                 // old, shorter lease would fall below the new at-risk threshold, and cause a false warning.
                 state.timing = requestTiming;
                 if (hasOtherPeriod) {
-                    registerNextRenewal();
+                    registerNextRenewalWithBatcher();
                 }
                 awaitsFirstRenewalAfterResume = false;
-                decide(new Renewal.Renewed(state.validFor()));
+                reportOutcomeOnce(new Renewal.Renewed(state.validFor()));
             } else if (acknowledgedCount + pendingReplies < engine.quorum) {
-                decide(new Renewal.Missed(state.validFor(), List.copyOf(faults)));
+                reportOutcomeOnce(new Renewal.Missed(state.validFor(), List.copyOf(nodeFaults)));
             }
         }
 
         private void recordFault(int node, String reason) {
-            faults.add(new NodeFault(engine.address(node), reason));
+            nodeFaults.add(new NodeFault(engine.address(node), reason));
             if (!state.hasEnded()) {
-                engine.retries.add(retryCallback);
+                engine.renewalRetries.add(retryCallback);
             }
         }
 
-        private void decide(Renewal outcome) {
-            if (decided) {
+        private void reportOutcomeOnce(Renewal outcome) {
+            if (isOutcomeDecided) {
                 return;
             }
-            decided = true;
+            isOutcomeDecided = true;
             onDecided.accept(outcome);
             // Report the outcome to the metrics only if the round was sent to at least a quorum of nodes, and the lease
             // has not been released meanwhile.
             if (requestCount >= engine.quorum && !state.isReleased()) {
-                listener.onRenewalDecided(outcome, engine.now().mostSince(sentAt));
+                listener.onRenewalOutcome(outcome, engine.now().mostSince(sentAt));
             }
         }
     }

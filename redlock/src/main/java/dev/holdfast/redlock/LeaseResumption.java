@@ -48,7 +48,7 @@ final class LeaseResumption {
                         .claimRegistry
                         .leaseStore()
                         .filter(_ -> contenderContext.claimRegistry.mayAcquire())
-                        .flatMap(leases -> leases.take(lock.name(), slot))
+                        .flatMap(leases -> leases.takeResumableLease(lock.name(), slot))
                         .flatMap(this::resume)
                         .orElse(null);
                 reportResult();
@@ -89,7 +89,7 @@ final class LeaseResumption {
         if (state.isLeftToNextProcess()) {
             return Optional.empty();
         }
-        contenderContext.claimRegistry.adopt(claim.attemptId);
+        contenderContext.claimRegistry.registerResumedAttempt(claim.attemptId);
         return Optional.of(resumed);
     }
 
@@ -126,23 +126,23 @@ final class LeaseResumption {
      * Repeats a {@link Lease#releaseAndKeep} that an earlier process may not have finished. It has no effect on a node
      * that has already executed it, or that has another holder.
      */
-    static void finishRelease(Engine engine, ClaimRegistry claimRegistry, LoadedLease loadedLease) {
+    static void finishInterruptedRelease(Engine engine, ClaimRegistry claimRegistry, LoadedLease loadedLease) {
         SavedLease saved = loadedLease.lease();
         Lock lock = new Lock(
                 saved.lockName(),
                 Duration.ofNanos(saved.requestedLeaseNanos()),
                 Duration.ZERO,
                 Optional.empty(),
-                saved.permanent());
+                saved.isLockPermanent());
         Claim claim = new Claim(engine, claimRegistry, lock, saved);
-        claimRegistry.adopt(claim.attemptId);
-        long left = engine.rules.remainingKeepForNanos(saved.keptUntil().orElseThrow(), engine.now());
+        claimRegistry.registerResumedAttempt(claim.attemptId);
+        long left = engine.rules.remainingKeepForNanos(saved.keepForEndsAt().orElseThrow(), engine.now());
         claim.setKeepFor(Math.max(0, Math.ceilDiv(left, 1_000_000)));
         claim.release(
                 engine.allNodes(),
                 saved.token(),
                 Departure.IN_ORDER,
                 "",
-                isConfirmed -> claim.runWhenReleaseSettled(isConfirmed, loadedLease.fileEntry()::erase));
+                isConfirmed -> claim.runWhenReleaseConfirmedOrLeaseExpired(isConfirmed, loadedLease.fileEntry()::erase));
     }
 }

@@ -45,13 +45,13 @@ final class LeaseState {
 
     // These fields change only under the monitor, which is never held for long.
     private volatile GrantedValidity grantedValidity;
-    private volatile @Nullable Ending ending;
+    private volatile @Nullable Ending endReason;
 
     /** When the lease expires early because this process has announced its exit; null if no exit is announced. */
-    private volatile @Nullable Tick announcedExpiry;
+    private volatile @Nullable Tick expiryBeforeProcessExit;
 
     private volatile LeaseFile.@Nullable FileEntry fileEntry;
-    private String note = "";
+    private String noteForNextProcess = "";
     private boolean isResumable = true;
 
     LeaseState(Engine engine, Claim claim, long token) {
@@ -59,7 +59,7 @@ final class LeaseState {
         this.claim = claim;
         this.token = token;
         this.timing = claim.timing;
-        this.requiredAcknowledgements = engine.rules.acknowledgementsToHold(engine.nodeCount());
+        this.requiredAcknowledgements = engine.rules.acknowledgementsNeededToHoldLease(engine.nodeCount());
         this.heldSince = engine.now();
         this.grantedValidity = new GrantedValidity(heldSince, true);
     }
@@ -69,7 +69,7 @@ final class LeaseState {
         SavedLease saved = loadedLease.lease();
         startMaxHoldAt(saved.heldSince());
         timing = LeaseTiming.of(Duration.ofNanos(saved.acknowledgedLeaseNanos()), engine.environment.drift());
-        grantedValidity = engine.rules.restoreGrantedValidity(saved.promises(), now);
+        grantedValidity = engine.rules.restoreGrantedValidity(saved.grantedValidity(), now);
         fileEntry = loadedLease.fileEntry();
     }
 
@@ -95,8 +95,8 @@ final class LeaseState {
     /** Returns the nanoseconds for which the lease remains valid; 0 or less if it has expired. */
     long remainingNanos(Tick now) {
         long acknowledged = acknowledgedValidityNanos(now);
-        Tick end = announcedExpiry;
-        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.nanosUntilAnnouncedExpiry(end, now));
+        Tick end = expiryBeforeProcessExit;
+        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.nanosUntilExpiryForProcessExit(end, now));
     }
 
     /**
@@ -111,10 +111,10 @@ final class LeaseState {
      * The lease duration that the next renewal writes to the nodes, shortened if the process is about to exit. Runs in
      * an engine task.
      */
-    long nextLeaseMillis(Tick now) {
+    long leaseMillisForNextRenewal(Tick now) {
         long whole = claim.timing.leaseMillis();
         Tick processEnd = engine.processExitDeadline.exitTime();
-        Tick end = processEnd == null ? null : saveAnnouncedExpiry(processEnd);
+        Tick end = processEnd == null ? null : saveExpiryForProcessExit(processEnd);
         return end == null
                 ? whole
                 : Math.min(whole, engine.rules.leaseMillisUntil(end, now, engine.environment.drift()));
@@ -125,27 +125,27 @@ final class LeaseState {
      * happen before a renewal writes the shorter lease to any Redis node. Returns the expiry, or null if it could not
      * be saved, in which case the next process might resume the lease without knowing of it.
      */
-    private synchronized @Nullable Tick saveAnnouncedExpiry(Tick processEnd) {
+    private synchronized @Nullable Tick saveExpiryForProcessExit(Tick processEnd) {
         Tick end = engine.rules
-                .earliestAnnouncedExpiry(processEnd, grantedValidity)
+                .earliestExpiryForProcessExit(processEnd, grantedValidity)
                 .plus(RELEASE_GRACE_NANOS);
-        Tick before = announcedExpiry;
-        announcedExpiry = before == null || end.mostSince(before) < 0 ? end : before;
-        return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty()) ? announcedExpiry : null;
+        Tick before = expiryBeforeProcessExit;
+        expiryBeforeProcessExit = before == null || end.mostSince(before) < 0 ? end : before;
+        return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty()) ? expiryBeforeProcessExit : null;
     }
 
     /**
      * Returns the acknowledgements to save. If the lease expires early for the process's exit, they are backdated so
      * that they end at that time. This avoids a new field in the file, which older versions could not read.
      */
-    private List<@Nullable Acknowledgement> backdateToExpiry(@Nullable Acknowledgement[] all) {
-        Tick end = announcedExpiry;
+    private List<@Nullable Acknowledgement> backdateAcknowledgementsToExpiry(@Nullable Acknowledgement[] all) {
+        Tick end = expiryBeforeProcessExit;
         if (end == null) {
             return Arrays.asList(all);
         }
         List<@Nullable Acknowledgement> shortened = new ArrayList<>();
         for (Acknowledgement each : all) {
-            shortened.add(each == null ? null : engine.rules.backdateToExpiry(each, end));
+            shortened.add(each == null ? null : engine.rules.backdateAcknowledgementToExpiry(each, end));
         }
         return shortened;
     }
@@ -155,11 +155,11 @@ final class LeaseState {
     }
 
     boolean hasEnded() {
-        return ending != null;
+        return endReason != null;
     }
 
     boolean isReleased() {
-        return ending == Ending.RELEASED;
+        return endReason == Ending.RELEASED;
     }
 
     boolean canExtendValidity() {
@@ -174,8 +174,8 @@ final class LeaseState {
      * Returns the nanoseconds until the granted validity expires. Once this has returned 0 or less, {@link #extendGrantedValidity}
      * has no effect.
      */
-    synchronized long remainingGrantNanos(Tick now) {
-        return engine.rules.remainingGrantNanos(grantedValidity.validUntil(), now);
+    synchronized long remainingGrantedValidityNanos(Tick now) {
+        return engine.rules.remainingGrantedValidityNanos(grantedValidity.validUntil(), now);
     }
 
     /** Whether the saved lease now belongs to the next process. See {@link SavedLeases#close}. */
@@ -190,7 +190,7 @@ final class LeaseState {
         if (!engine.rules.mayExtendGrantedValidity(grantedValidity.isExtendable())) {
             return Duration.ofNanos(Math.max(Math.min(left, -now.mostSince(grantedValidity.validUntil())), 0));
         }
-        return left > 0 && saveGrantUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
+        return left > 0 && saveAndGrantValidityUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
     }
 
     /**
@@ -200,8 +200,8 @@ final class LeaseState {
     synchronized void extendGrantedValidity(Duration atMost) {
         Tick now = engine.now();
         long left = grantableValidityNanos(now, atMost);
-        if (left > 0 && remainingGrantNanos(now) > 0) {
-            saveGrantUntil(now.plus(left));
+        if (left > 0 && remainingGrantedValidityNanos(now) > 0) {
+            saveAndGrantValidityUntil(now.plus(left));
         }
     }
 
@@ -210,16 +210,16 @@ final class LeaseState {
         return engine.validityLimit.capNanos(now, Math.min(left, NANOSECONDS.convert(atMost)));
     }
 
-    synchronized boolean grantBeyondLease(Tick until) {
-        Tick end = announcedExpiry;
-        return grantedValidity.isExtendable() && (end == null || until.mostSince(end) < 0) && saveGrantUntil(until);
+    synchronized boolean grantValidityEvenBeyondLease(Tick until) {
+        Tick end = expiryBeforeProcessExit;
+        return grantedValidity.isExtendable() && (end == null || until.mostSince(end) < 0) && saveAndGrantValidityUntil(until);
     }
 
     /**
      * Grants the application validity up to this time, and writes that to the lease file first. Returns false, and
      * grants nothing, if the file is closed and a restarted process would resume the lease without this grant.
      */
-    private boolean saveGrantUntil(Tick moment) {
+    private boolean saveAndGrantValidityUntil(Tick moment) {
         GrantedValidity more = grantedValidity.extendedTo(moment);
         boolean isSafe = writeToFile(more, claim.acknowledgements(), Optional.empty());
         grantedValidity = isSafe ? more : grantedValidity;
@@ -231,9 +231,9 @@ final class LeaseState {
         grantedValidity = grantedValidity.nonExtendable();
     }
 
-    /** Saves and then records a node's acknowledgement. See {@link Claim#acknowledge}. */
-    synchronized boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming requestTiming) {
-        return claim.acknowledge(
+    /** Saves and then records a node's acknowledgement. See {@link Claim#recordAcknowledgement}. */
+    synchronized boolean recordAcknowledgement(int node, Tick sent, Tick now, LeaseTiming requestTiming) {
+        return claim.recordAcknowledgement(
                 node, sent, now, requestTiming, all -> writeToFile(grantedValidity, all, Optional.empty()));
     }
 
@@ -246,7 +246,7 @@ final class LeaseState {
         if (isResumable) {
             LeaseFile.FileEntry own = fileEntry == null ? leases.newFileEntry() : fileEntry;
             fileEntry = own;
-            note = newNote;
+            noteForNextProcess = newNote;
             leases.addRenewer(own, renew);
             writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty());
         }
@@ -275,7 +275,7 @@ final class LeaseState {
             own.erase();
         }
         grantedValidity = grantedValidity.nonExtendable();
-        ending = how;
+        endReason = how;
         return true;
     }
 
@@ -286,7 +286,7 @@ final class LeaseState {
     void eraseAfterRelease(boolean isConfirmed) {
         LeaseFile.FileEntry own = fileEntry;
         if (own != null) {
-            claim.runWhenReleaseSettled(isConfirmed, own::erase);
+            claim.runWhenReleaseConfirmedOrLeaseExpired(isConfirmed, own::erase);
         }
     }
 
@@ -325,9 +325,9 @@ final class LeaseState {
                 timing.lease(),
                 heldSince,
                 given,
-                backdateToExpiry(acknowledged),
+                backdateAcknowledgementsToExpiry(acknowledged),
                 keptUntil,
-                note);
+                noteForNextProcess);
         return own.write(state.toBytes());
     }
 }

@@ -18,18 +18,18 @@ final class LocalWaitQueue {
      * see that more waiters follow, even while one of these is acquiring the lock. The value must therefore exceed
      * {@link QueuedWaiter#RANK_THAT_TRIGGERS_POLL} by two.
      */
-    static final int MAX_WAITERS_AT_FRONT = 4;
+    static final int MAX_WAITERS_IN_REDIS_QUEUE = 4;
 
     /**
      * The observations of the lock, which all local waiters share. Only the waiters in the Redis queue update them.
      * Without sharing, a waiter would start timing a crashed holder's lease only when it joins that queue, and might
      * time out before the lease expires.
      */
-    final RecordWatch watch;
+    final RecordWatch sharedRecordWatch;
 
     private final Tick firstWaiterStartedAt;
-    private final SequencedSet<Waiter> waitersBehindFront = new LinkedHashSet<>(0);
-    private int frontWaiterCount;
+    private final SequencedSet<Waiter> waitersNotYetInRedisQueue = new LinkedHashSet<>(0);
+    private int waitersInRedisQueueCount;
     private volatile Optional<Holder> holder = Optional.empty();
 
     /**
@@ -38,7 +38,7 @@ final class LocalWaitQueue {
      * @param firstWaiterStartedAt when the first waiter began to contend
      */
     LocalWaitQueue(RecordWatch watch, Tick firstWaiterStartedAt) {
-        this.watch = watch;
+        this.sharedRecordWatch = watch;
         this.firstWaiterStartedAt = firstWaiterStartedAt;
     }
 
@@ -55,40 +55,40 @@ final class LocalWaitQueue {
          * Called when the waiter becomes one of the first four in this process, and may join the queue on the Redis
          * nodes. Receives the number of this process's waiters that are ahead of it.
          */
-        void onReachedFront(int waitersAhead);
+        void onMayJoinRedisQueue(int waitersAhead);
     }
 
     void enter(Waiter waiter) {
-        if (frontWaiterCount < MAX_WAITERS_AT_FRONT) {
-            waiter.onReachedFront(frontWaiterCount++);
+        if (waitersInRedisQueueCount < MAX_WAITERS_IN_REDIS_QUEUE) {
+            waiter.onMayJoinRedisQueue(waitersInRedisQueueCount++);
         } else {
-            waitersBehindFront.add(waiter);
+            waitersNotYetInRedisQueue.add(waiter);
             refreshHolder();
         }
     }
 
     void leave(Waiter waiter) {
-        if (waitersBehindFront.remove(waiter)) {
+        if (waitersNotYetInRedisQueue.remove(waiter)) {
             return;
         }
-        frontWaiterCount--;
-        if (!waitersBehindFront.isEmpty()) {
-            enter(waitersBehindFront.removeFirst());
+        waitersInRedisQueueCount--;
+        if (!waitersNotYetInRedisQueue.isEmpty()) {
+            enter(waitersNotYetInRedisQueue.removeFirst());
         }
     }
 
     boolean hasOneWaiter() {
-        return frontWaiterCount == 1;
+        return waitersInRedisQueueCount == 1;
     }
 
     boolean isEmpty() {
-        return frontWaiterCount == 0;
+        return waitersInRedisQueueCount == 0;
     }
 
     /** Refreshes the cached holder after the shared watch was updated. */
     void refreshHolder() {
-        if (!waitersBehindFront.isEmpty()) {
-            holder = watch.holder(firstWaiterStartedAt);
+        if (!waitersNotYetInRedisQueue.isEmpty()) {
+            holder = sharedRecordWatch.holder(firstWaiterStartedAt);
         }
     }
 

@@ -26,7 +26,7 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
         return attempt.equals(FREE);
     }
 
-    boolean isKept() {
+    boolean isInKeepForPeriod() {
         return attempt.equals(KEPT);
     }
 
@@ -39,6 +39,6 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
      * {@link Lease#releaseAndKeep}.
      */
     boolean isHeld() {
-        return !isFree() && !isKept() && attempt.charAt(0) != '~';
+        return !isFree() && !isInKeepForPeriod() && attempt.charAt(0) != '~';
     }
 }

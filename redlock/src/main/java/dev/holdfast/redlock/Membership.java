@@ -51,7 +51,7 @@ final class Membership {
     private final long maxLeaseNanos;
     private final List<NodeState> nodeStates;
     private List<String> clusters;
-    private @Nullable Agreement agreement;
+    private @Nullable BootstrapAgreement bootstrapAgreement;
 
     /**
      * Creates the membership protocol of one engine.
@@ -74,8 +74,8 @@ final class Membership {
 
     /** Updates the clusters that share the set. See {@link Redlock#shareWith}. */
     void setClusters(List<String> updated) {
-        if (!rules.keepsAgreement(clusters, updated)) {
-            agreement = null;
+        if (!rules.isBootstrapAgreementStillValid(clusters, updated)) {
+            bootstrapAgreement = null;
         }
         clusters = updated;
     }
@@ -104,27 +104,27 @@ final class Membership {
         Look look = new Look(
                 nonce,
                 externalServerTracker.needsNewConnection(node, sent),
-                before.reachedGenerations(),
+                before.generationsOfReachedServers(),
                 inUseMillis,
-                signature(),
+                reachedServersFingerprint(),
                 clusters);
         engine.probe(node, look, sight -> {
             NodeState nodeState = nodeStates.get(node);
             nodeState.lastProbeSentAt = sent;
-            nodeState.lastProbeSignature = look.signature();
-            nodeState.epochBeforeProbe = before.latestMembers().memberAt(node).turn();
+            nodeState.serversFingerprintOfLastProbe = look.signature();
+            nodeState.membershipEpochBeforeProbe = before.latestMembers().memberAt(node).turn();
             Sights earlier = externalServerTracker.probeResults();
             externalServerTracker.recordProbeResult(node, look.afresh(), sent, sight);
             externalServerTracker.runDeferredRequests(node);
             Sights updated = externalServerTracker.probeResults();
             otherNodes(node)
-                    .filter(other -> updated.disputedVoter(other).isPresent()
-                            && earlier.disputedVoter(other).isEmpty())
+                    .filter(other -> updated.voterWithDisputedMembership(other).isPresent()
+                            && earlier.voterWithDisputedMembership(other).isEmpty())
                     .forEach(probeNow);
-            Optional<Voter> disputed = updated.disputedVoter(node);
-            nodeState.disputeStartedAt =
-                    disputed.isPresent() && earlier.disputedVoter(node).isPresent() ? nodeState.disputeStartedAt : sent;
-            disputed.ifPresent(server -> resolveDispute(server, updated));
+            Optional<Voter> disputed = updated.voterWithDisputedMembership(node);
+            nodeState.membershipDisputeStartedAt =
+                    disputed.isPresent() && earlier.voterWithDisputedMembership(node).isPresent() ? nodeState.membershipDisputeStartedAt : sent;
+            disputed.ifPresent(server -> confirmOrExpelDisputedServer(server, updated));
             onStatus.accept(
                     disputed.isPresent()
                             ? new Reply.NoVote(updated.objection(node))
@@ -138,11 +138,11 @@ final class Membership {
      * server. That step waits until the other nodes have been probed again, because one of them may only have been
      * restarting with its data.
      */
-    private void resolveDispute(Voter server, Sights sights) {
-        long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).disputeStartedAt);
-        if (sights.isConfirmed(server)) {
+    private void confirmOrExpelDisputedServer(Voter server, Sights sights) {
+        long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).membershipDisputeStartedAt);
+        if (sights.isMembershipConfirmed(server)) {
             recordMemberOnServers(server.place(), server.member(), sights);
-        } else if (sights.isRefuted(server) && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
+        } else if (sights.isMembershipRejected(server) && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
             applyChangeAndProbe(server.place(), new Change.Expel(server.generation()));
         }
     }
@@ -152,8 +152,8 @@ final class Membership {
      * before a new node set starts. It includes {@code maxLeaseDuration}, so that processes with different quarantine
      * lengths never match.
      */
-    private String signature() {
-        String reached = externalServerTracker.probeResults().signature();
+    private String reachedServersFingerprint() {
+        String reached = externalServerTracker.probeResults().serversFingerprint();
         return reached.isEmpty() ? "" : engine.maxLeaseDuration.toMillis() + ":" + reached;
     }
 
@@ -173,37 +173,37 @@ final class Membership {
      * How far a new server is from being allowed to vote.
      *
      * @param reason a human-readable reason why the server has no vote yet
-     * @param admittedByClock whether it leaves quarantine although too few other servers could be read, so that the
+     * @param joinsWithWallClockTokenFloor whether it leaves quarantine although too few other servers could be read, so that the
      *     order of its fencing tokens depends on the wall clock
      */
-    record AdmissionProgress(String reason, boolean admittedByClock) {}
+    record JoinProgress(String reason, boolean joinsWithWallClockTokenFloor) {}
 
     /** Takes the next step towards letting a new server vote. A server that has lost its data counts as new. */
-    AdmissionProgress advanceAdmission(int node, Reply.Forgotten loss) {
+    JoinProgress advanceJoinOfNewServer(int node, Reply.Forgotten loss) {
         Sights sights = externalServerTracker.probeResults();
-        updateAgreement(sights);
-        Optional<Candidate> candidate =
-                sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateCandidate(node, loss, sights);
+        updateBootstrapAgreement(sights);
+        Optional<JoiningServer> candidate =
+                sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateJoiningServer(node, loss, sights);
         boolean byClock = false;
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
-            boolean isRecorded = isRecordedLongEnough(node, candidate.get(), sights);
-            byClock = !isRecorded && rules.mayAdmitByClock() && isAgreedLongEnough(sights);
+            boolean isRecorded = isRecordedByEnoughVotersForQuarantine(node, candidate.get(), sights);
+            byClock = !isRecorded && rules.mayEndQuarantineWithWallClockTokenFloor() && hasAgreementOutlastedQuarantine(sights);
             if ((isRecorded || byClock)
                     && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
-                admit(node, loss, sights);
+                grantVotingRights(node, loss, sights);
             }
         }
-        return new AdmissionProgress(noVoteReason(node, sights), byClock && !sights.haveEnoughVoters());
+        return new JoinProgress(noVoteReason(node, sights), byClock && !sights.hasEnoughVotersToReplaceServer());
     }
 
     private String noVoteReason(int node, Sights observations) {
         List<String> missing = clusters.stream()
                 .skip(1)
-                .filter(cluster -> !hasClusterConfirmed(cluster, observations))
+                .filter(cluster -> !hasClusterConfirmedSameServers(cluster, observations))
                 .toList();
-        return observations.haveEnoughVoters() || !observations.areUnanimous() || missing.isEmpty()
+        return observations.hasEnoughVotersToReplaceServer() || !observations.doAllServersAgreeOnMembers() || missing.isEmpty()
                 ? observations.objection(node)
                 : "it waits until cluster " + missing.getFirst() + " reaches the same servers";
     }
@@ -212,27 +212,27 @@ final class Membership {
      * Returns the member list entry that the new server should get. Empty if another server lists a member that may
      * have joined after this server was probed, in which case the probe result may be outdated.
      */
-    private Optional<Candidate> findOrCreateCandidate(int node, Reply.Forgotten loss, Sights sights) {
+    private Optional<JoiningServer> findOrCreateJoiningServer(int node, Reply.Forgotten loss, Sights sights) {
         NodeState nodeState = nodeStates.get(node);
         Member member = sights.latestMembers().memberAt(node);
         if (!member.generation().equals(loss.nonce()) || !sights.isUniqueInEpoch(node, member)) {
             if (member.turn()
                     > Math.max(
-                            nodeState.epochBeforeProbe,
+                            nodeState.membershipEpochBeforeProbe,
                             sights.probeResultAt(node).members().memberAt(node).turn())) {
                 return Optional.empty();
             }
             // The new member needs a greater epoch than all earlier ones. With too few voters, the latest epoch may be
             // known only to a server that has left, and that could return and dispute the new member. So use the wall
             // clock in seconds, which exceeds that epoch.
-            long clock = sights.haveEnoughVoters() ? 0 : engine.environment.wallMicros() / 1_000_000;
+            long clock = sights.hasEnoughVotersToReplaceServer() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
-        Candidate known = nodeState.candidate;
+        JoiningServer known = nodeState.joiningServer;
         if (known == null || !known.member.equals(member)) {
-            nodeState.candidate = new Candidate(member, engine.now());
+            nodeState.joiningServer = new JoiningServer(member, engine.now());
         }
-        return Optional.ofNullable(nodeState.candidate);
+        return Optional.ofNullable(nodeState.joiningServer);
     }
 
     /**
@@ -253,24 +253,24 @@ final class Membership {
      * Whether enough voting servers have listed the new server as a member for a whole quarantine. If a voter loses its
      * data, the time for which it has listed the server starts again from zero.
      */
-    private boolean isRecordedLongEnough(int node, Candidate candidate, Sights sights) {
+    private boolean isRecordedByEnoughVotersForQuarantine(int node, JoiningServer joiningServer, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
         otherNodes(node)
-                .forEach(other -> sights.countedVoter(other)
-                        .filter(voter -> voter.members().memberAt(node).equals(candidate.member))
+                .forEach(other -> sights.acceptedVoter(other)
+                        .filter(voter -> voter.members().memberAt(node).equals(joiningServer.member))
                         .map(Voter::generation)
                         .ifPresent(generation -> recorders.put(
                                 other,
-                                candidate.recordedAtByVoter.computeIfAbsent(
+                                joiningServer.recordedAtByVoter.computeIfAbsent(
                                         other + "/" + generation, _ -> engine.now()))));
-        int needed = rules.votersNeededToReplace(nodeStates.size());
+        int needed = rules.votersNeededToReplaceServer(nodeStates.size());
         return recorders.values().stream().anyMatch(begin -> {
             List<Integer> early = recorders.keySet().stream()
                     .filter(other -> begin.leastSince(recorders.getOrDefault(other, begin)) >= 0)
                     .toList();
             return early.size() >= needed
                     && countProbesAfterQuarantine(
-                                    rules.replacementQuarantineStart(candidate.dataLossSeenAt, begin),
+                                    rules.replacementQuarantineStart(joiningServer.dataLossSeenAt, begin),
                                     maxLeaseNanos,
                                     early)
                             >= needed;
@@ -282,39 +282,39 @@ final class Membership {
      * set. A probe without a response does not reset that time: membership epochs never decrease, so the members cannot
      * change and change back unnoticed.
      */
-    private void updateAgreement(Sights sights) {
+    private void updateBootstrapAgreement(Sights sights) {
         boolean isAnyRefused =
                 allNodes().anyMatch(node -> sights.probeResultAt(node).status() instanceof Reply.NoVote);
-        if (isAgreed(sights)) {
-            if (agreement == null
-                    || !agreement.members.equals(sights.latestMembers())
-                    || !agreement.hasSignature(signature())) {
-                agreement = new Agreement(sights.latestMembers(), signature(), engine.now());
+        if (doAllServersAndClustersAgree(sights)) {
+            if (bootstrapAgreement == null
+                    || !bootstrapAgreement.members.equals(sights.latestMembers())
+                    || !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint())) {
+                bootstrapAgreement = new BootstrapAgreement(sights.latestMembers(), reachedServersFingerprint(), engine.now());
             }
         } else if (isAnyRefused
-                || (agreement != null && !signature().isEmpty() && !agreement.hasSignature(signature()))) {
-            agreement = null;
+                || (bootstrapAgreement != null && !reachedServersFingerprint().isEmpty() && !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint()))) {
+            bootstrapAgreement = null;
         }
     }
 
-    private boolean isAgreed(Sights sights) {
+    private boolean doAllServersAndClustersAgree(Sights sights) {
         int signed = (int) clusters.stream()
-                .filter(cluster -> hasClusterConfirmed(cluster, sights))
+                .filter(cluster -> hasClusterConfirmedSameServers(cluster, sights))
                 .count();
-        return sights.areUnanimous() && rules.haveAllClustersConfirmed(signed, clusters.size());
+        return sights.doAllServersAgreeOnMembers() && rules.haveAllClustersConfirmed(signed, clusters.size());
     }
 
-    private boolean hasClusterConfirmed(String cluster, Sights sights) {
-        String signature = signature();
+    private boolean hasClusterConfirmedSameServers(String cluster, Sights sights) {
+        String signature = reachedServersFingerprint();
         return allNodes()
-                .allMatch(node -> nodeStates.get(node).lastProbeSignature.equals(signature)
+                .allMatch(node -> nodeStates.get(node).serversFingerprintOfLastProbe.equals(signature)
                         && sights.probeResultAt(node).signed().contains(cluster));
     }
 
-    private boolean isAgreedLongEnough(Sights sights) {
-        Agreement agreed = agreement;
+    private boolean hasAgreementOutlastedQuarantine(Sights sights) {
+        BootstrapAgreement agreed = bootstrapAgreement;
         return agreed != null
-                && isAgreed(sights)
+                && doAllServersAndClustersAgree(sights)
                 && countProbesAfterQuarantine(
                                 agreed.since,
                                 rules.bootstrapQuarantineNanos(maxLeaseNanos),
@@ -340,7 +340,7 @@ final class Membership {
         return after;
     }
 
-    private void admit(int node, Reply.Forgotten loss, Sights sights) {
+    private void grantVotingRights(int node, Reply.Forgotten loss, Sights sights) {
         long read = allNodes()
                 .mapToLong(each -> sights.probeResultAt(each).greatestToken())
                 .max()
@@ -349,7 +349,7 @@ final class Membership {
         var admit =
                 new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
         applyChangeAndProbe(
-                node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersToInherit()));
+                node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersForNewServerToInherit()));
     }
 
     /** The state of one node index: its last probe, and the new server there that is waiting to be allowed to vote. */
@@ -359,20 +359,20 @@ final class Membership {
          * Since when the other servers have disputed this server's membership: the send time of the first probe that
          * showed it. Without a dispute, it is the send time of the last probe.
          */
-        private Tick disputeStartedAt;
+        private Tick membershipDisputeStartedAt;
 
-        private String lastProbeSignature = "";
+        private String serversFingerprintOfLastProbe = "";
         /**
          * The latest membership epoch of this node index that this process knew when it sent the last probe. The server
          * that answered was at the address after that epoch began.
          */
-        private long epochBeforeProbe;
+        private long membershipEpochBeforeProbe;
 
-        private @Nullable Candidate candidate;
+        private @Nullable JoiningServer joiningServer;
 
         NodeState(Tick now) {
             this.lastProbeSentAt = now;
-            this.disputeStartedAt = now;
+            this.membershipDisputeStartedAt = now;
         }
     }
 
@@ -383,16 +383,16 @@ final class Membership {
      * @param recordedAtByVoter when this process first saw each voter record the member, keyed by the voter's node index and
      *     generation
      */
-    private record Candidate(Member member, Tick dataLossSeenAt, Map<String, Tick> recordedAtByVoter) {
-        Candidate(Member member, Tick dataLossSeenAt) {
+    private record JoiningServer(Member member, Tick dataLossSeenAt, Map<String, Tick> recordedAtByVoter) {
+        JoiningServer(Member member, Tick dataLossSeenAt) {
             this(member, dataLossSeenAt, new LruMap<>(64));
         }
     }
 
     /** A member list on which all servers and all clusters agree, and when this process first saw them agree. */
-    private record Agreement(Members members, String signature, Tick since) {
-        boolean hasSignature(String other) {
-            return signature.equals(other);
+    private record BootstrapAgreement(Members members, String serversFingerprint, Tick since) {
+        boolean hasServersFingerprint(String other) {
+            return serversFingerprint.equals(other);
         }
     }
 }

@@ -1,7 +1,7 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.NodeStatus.State;
-import dev.holdfast.redlock.SafetyRules.RememberedGeneration;
+import dev.holdfast.redlock.SafetyRules.LastSeenDataGeneration;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The operator may know that the leases in use are shorter, and then shortens the wait; see {@link EarlyAdmission}.
  * On external nodes, {@link Membership} replaces (b) and (c). During its quarantine, an empty node stores renewals,
- * which {@linkplain SafetyRules#mayExtendVote extend} its earlier votes but create none.
+ * which {@linkplain SafetyRules#mayQuarantinedNodeExtendVote extend} its earlier votes but create none.
  *
  * <p><b>Invariants.</b> Mutual exclusion holds, because every lease that the node has forgotten expires before it votes
  * again. Under (b), tokens keep increasing, because the floor is read after the quarantine, from enough nodes to
@@ -67,8 +67,8 @@ final class Quarantine {
     private final SafetyRules rules;
     private final Environment environment;
     private final List<TrackedNode> nodes = new ArrayList<>();
-    private final Optional<Membership> membership;
-    private final IntConsumer onVoting;
+    private final Optional<Membership> externalNodeMembership;
+    private final IntConsumer onNodeStartedVoting;
     private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
     private final Serial observerEvents;
 
@@ -78,8 +78,8 @@ final class Quarantine {
      */
     private final double jitterFactor;
 
-    private boolean started;
-    private @Nullable EarlyAdmission earlyAdmission;
+    private boolean hasStartedPolling;
+    private @Nullable EarlyAdmission earlyQuarantineEndPolicy;
     private volatile Optional<Instant> expectedQuorumTime = Optional.empty();
 
     /** A snapshot of all nodes' status for readers outside of engine tasks. It is replaced with each change. */
@@ -91,13 +91,13 @@ final class Quarantine {
      * Creates a monitor, which does not poll periodically until {@link #start}.
      *
      * @param clusters the clusters that share external nodes, beginning with that of this process
-     * @param onVoting receives the index of a node that begins to vote
+     * @param onNodeStartedVoting receives the index of a node that begins to vote
      */
-    Quarantine(Engine engine, List<String> clusters, IntConsumer onVoting) {
+    Quarantine(Engine engine, List<String> clusters, IntConsumer onNodeStartedVoting) {
         this.engine = engine;
-        this.membership = engine.servers.map(externalServerTracker ->
+        this.externalNodeMembership = engine.externalServerTracker.map(externalServerTracker ->
                 new Membership(engine, externalServerTracker, clusters, this::requestStatusNow));
-        this.onVoting = onVoting;
+        this.onNodeStartedVoting = onNodeStartedVoting;
         this.observerEvents = new Serial(engine.environment, Long.MAX_VALUE);
         this.rules = engine.rules;
         this.environment = engine.environment;
@@ -123,20 +123,20 @@ final class Quarantine {
     }
 
     private NodeStatus status(TrackedNode node) {
-        return new NodeStatus(engine.address(node.index), node.state, node.reason, node.wallClockAdmissionCount);
+        return new NodeStatus(engine.address(node.index), node.state, node.statusReason, node.wallClockRecoveryCount);
     }
 
     /** Begins to poll the status of each node, until the engine is closed. */
     void start() {
         nodes.forEach(node -> engine.onConnectionChange(node.index, () -> requestStatusNow(node.index)));
         engine.run(() -> {
-            started = true;
+            hasStartedPolling = true;
             nodes.forEach(this::requestStatus);
         });
     }
 
     /** Adds an observer of the nodes' status. See {@link Redlock#observeNodes}. */
-    void observe(Consumer<List<NodeStatus>> observer) {
+    void addStatusObserver(Consumer<List<NodeStatus>> observer) {
         engine.run(() -> {
             observers.add(observer);
             notifyObservers();
@@ -146,13 +146,13 @@ final class Quarantine {
     // The methods below run in engine tasks.
 
     /** Updates the clusters that share external nodes. See {@link Redlock#shareWith}. */
-    void shareWith(List<String> clusters) {
-        membership.ifPresent(members -> members.setClusters(clusters));
+    void setSharingClusters(List<String> clusters) {
+        externalNodeMembership.ifPresent(members -> members.setClusters(clusters));
     }
 
     /** Enables shortened quarantines. See {@link Redlock#admitEarly}. */
-    void admitEarly(EarlyAdmission admission) {
-        earlyAdmission = admission;
+    void enableShortenedQuarantines(EarlyAdmission admission) {
+        earlyQuarantineEndPolicy = admission;
     }
 
     private void notifyObservers() {
@@ -167,7 +167,7 @@ final class Quarantine {
      * once. Before {@link #start}, it also triggers the first probe of an external node.
      */
     void recheckStatus(int index) {
-        if (!started && membership.isPresent()) {
+        if (!hasStartedPolling && externalNodeMembership.isPresent()) {
             requestStatus(nodes.get(index)); // An external node's votes count only after its first probe.
         } else if (nodes.get(index).state == State.VOTING) {
             requestStatusNow(index);
@@ -176,7 +176,7 @@ final class Quarantine {
 
     /** Requests the status now, because the node's connection has changed or its quarantine may be over. */
     private void requestStatusNow(int index) {
-        if (started && !engine.isClosed()) {
+        if (hasStartedPolling && !engine.isClosed()) {
             requestStatus(nodes.get(index));
         }
     }
@@ -195,14 +195,14 @@ final class Quarantine {
                     - engine.now().mostSince(startedAt);
             node.pollTimer = engine.schedule(Math.max(left, 0), () -> requestStatus(node));
         };
-        membership.ifPresentOrElse(
+        externalNodeMembership.ifPresentOrElse(
                 members -> members.probe(node.index, newNonce(), onReply),
                 () -> engine.send(node.index, new Request.Status(newNonce()), onReply));
     }
 
     private long pollIntervalNanos(State state) {
-        return membership.isPresent()
-                ? membership.get().probeIntervalNanos(state)
+        return externalNodeMembership.isPresent()
+                ? externalNodeMembership.get().probeIntervalNanos(state)
                 : state == State.VOTING ? VOTING_POLL_INTERVAL_NANOS : NON_VOTING_POLL_INTERVAL_NANOS;
     }
 
@@ -212,58 +212,58 @@ final class Quarantine {
             case Reply.Admitted admitted -> {
                 node.setState(State.VOTING, "");
                 node.recovery = null;
-                node.rememberGeneration(admitted.generation(), admitted.max());
+                node.rememberDataGeneration(admitted.generation(), admitted.max());
             }
             case Reply.Forgotten forgotten -> advanceRecovery(node, forgotten);
             case Reply.NoVote(var reason) -> node.setState(State.QUARANTINED, reason);
             case Reply.Unreachable(var reason) -> node.setState(State.UNREACHABLE, reason);
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
         }
-        node.cause = node.state == State.UNREACHABLE ? engine.failureCause(node.index) : Optional.empty();
-        failureCauses = nodes.stream().flatMap(each -> each.cause.stream()).toList();
+        node.failureCause = node.state == State.UNREACHABLE ? engine.failureCause(node.index) : Optional.empty();
+        failureCauses = nodes.stream().flatMap(each -> each.failureCause.stream()).toList();
         status = nodes.stream().map(this::status).toList();
         expectedQuorumTime = estimateQuorumTime();
         if (node.state != before) {
             notifyObservers();
             if (node.state == State.VOTING) {
-                onVoting.accept(node.index);
+                onNodeStartedVoting.accept(node.index);
             }
             if (node.state == State.QUARANTINED) {
-                engine.retries.runAll();
+                engine.renewalRetries.runAll();
             }
         }
     }
 
     /** Takes the next step towards letting a node vote again after it has reported a restart or a data loss. */
     private void advanceRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
-        if (rules.mayReadmit(node.lastSeenGeneration, dataLoss)) {
+        if (rules.maySkipQuarantine(node.lastSeenDataGeneration, dataLoss)) {
             node.setState(State.QUARANTINED, "restarted with its data; votes again soon");
-            String generation = node.lastSeenGeneration == null ? "" : node.lastSeenGeneration.generation();
-            long max = node.lastSeenGeneration == null ? 0 : node.lastSeenGeneration.greatestToken();
-            engine.send(node.index, new Request.Readmit(generation, max), reply -> onAdmitted(node, reply));
+            String generation = node.lastSeenDataGeneration == null ? "" : node.lastSeenDataGeneration.generation();
+            long max = node.lastSeenDataGeneration == null ? 0 : node.lastSeenDataGeneration.greatestToken();
+            engine.send(node.index, new Request.Readmit(generation, max), reply -> onEndQuarantineReply(node, reply));
             return;
         }
-        if (membership.isPresent()) {
-            Membership.AdmissionProgress progress = membership.get().advanceAdmission(node.index, dataLoss);
+        if (externalNodeMembership.isPresent()) {
+            Membership.JoinProgress progress = externalNodeMembership.get().advanceJoinOfNewServer(node.index, dataLoss);
             node.setState(State.QUARANTINED, progress.reason());
-            node.wallClockAdmissionCount += progress.admittedByClock() ? 1 : 0;
+            node.wallClockRecoveryCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
             return;
         }
-        Recovery watch = node.recovery;
-        if (watch == null || !rules.isSameDataLoss(watch.dataLoss.run(), watch.dataLoss.nonce(), dataLoss)) {
-            watch = new Recovery(
-                    dataLoss, new QuarantineTimer(engine, earlyAdmission, () -> requestStatusNow(node.index)));
-            node.recovery = watch;
+        Recovery recovery = node.recovery;
+        if (recovery == null || !rules.isSameDataLoss(recovery.dataLoss.run(), recovery.dataLoss.nonce(), dataLoss)) {
+            recovery = new Recovery(
+                    dataLoss, new QuarantineTimer(engine, earlyQuarantineEndPolicy, () -> requestStatusNow(node.index)));
+            node.recovery = recovery;
         }
-        watch.timer.readLeaseBound();
-        boolean over = watch.timer.isOver();
+        recovery.quarantineTimer.requestShorterQuarantineFromOperator();
+        boolean over = recovery.quarantineTimer.isOver();
         node.setState(
                 State.QUARANTINED,
                 over
                         ? "the quarantine is over; reading the tokens of the other Redis nodes"
                         : "in quarantine, as it may have lost its data");
-        if (rules.mayReadFloor(over) && !watch.isReadingFloor) {
-            readTokenFloor(node, watch);
+        if (rules.mayReadTokenFloor(over) && !recovery.isReadingTokensOfOtherNodes) {
+            readGreatestTokensOfOtherNodes(node, recovery);
         }
     }
 
@@ -271,31 +271,31 @@ final class Quarantine {
      * Requests the greatest fencing token of every other node. The recovering node's new tokens must start above all of
      * them.
      */
-    private void readTokenFloor(TrackedNode node, Recovery watch) {
-        watch.isReadingFloor = true;
-        watch.greatestTokenByNode.clear();
-        watch.pendingReplies = nodes.size() - 1;
-        watch.nodesWithDataLoss = 0;
+    private void readGreatestTokensOfOtherNodes(TrackedNode node, Recovery recovery) {
+        recovery.isReadingTokensOfOtherNodes = true;
+        recovery.greatestTokenByNode.clear();
+        recovery.pendingReplies = nodes.size() - 1;
+        recovery.otherNodesWithDataLossCount = 0;
         for (TrackedNode other : nodes) {
             if (other != node) {
                 engine.send(
-                        other.index, new Request.Status(newNonce()), reply -> onFloorReply(node, watch, other, reply));
+                        other.index, new Request.Status(newNonce()), reply -> onGreatestTokenReply(node, recovery, other, reply));
             }
         }
         if (nodes.size() == 1) {
-            admitIfEnoughRead(node, watch);
+            endQuarantineIfEnoughTokensRead(node, recovery);
         }
     }
 
-    private void onFloorReply(TrackedNode node, Recovery watch, TrackedNode other, Reply reply) {
+    private void onGreatestTokenReply(TrackedNode node, Recovery recovery, TrackedNode other, Reply reply) {
         if (reply instanceof Reply.Admitted admitted) {
-            watch.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
-        } else if (reply instanceof Reply.Forgotten dataLoss && !rules.mayReadmit(other.lastSeenGeneration, dataLoss)) {
-            watch.nodesWithDataLoss++;
+            recovery.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
+        } else if (reply instanceof Reply.Forgotten dataLoss && !rules.maySkipQuarantine(other.lastSeenDataGeneration, dataLoss)) {
+            recovery.otherNodesWithDataLossCount++;
         }
-        watch.pendingReplies--;
-        if (watch.pendingReplies == 0 && node.recovery == watch) {
-            admitIfEnoughRead(node, watch);
+        recovery.pendingReplies--;
+        if (recovery.pendingReplies == 0 && node.recovery == recovery) {
+            endQuarantineIfEnoughTokensRead(node, recovery);
         }
     }
 
@@ -303,32 +303,32 @@ final class Quarantine {
      * Ends the node's quarantine if enough other nodes have reported their greatest fencing token, or if the wait for
      * them has timed out. Otherwise a later status poll tries again.
      */
-    private void admitIfEnoughRead(TrackedNode node, Recovery watch) {
+    private void endQuarantineIfEnoughTokensRead(TrackedNode node, Recovery recovery) {
         int size = nodes.size();
-        int responding = 1 + watch.greatestTokenByNode.size() + watch.nodesWithDataLoss;
-        if (watch.greatestTokenByNode.size() >= rules.floorReadsNeeded(size)) {
-            admit(node, watch, 0);
-        } else if (rules.mayAdmitByClock()
-                && watch.timer.mayAdmitByClock(responding < size ? 2 : 1, responding >= engine.quorum)) {
-            node.wallClockAdmissionCount++;
+        int responding = 1 + recovery.greatestTokenByNode.size() + recovery.otherNodesWithDataLossCount;
+        if (recovery.greatestTokenByNode.size() >= rules.nodeReadsNeededForTokenFloor(size)) {
+            endQuarantine(node, recovery, 0);
+        } else if (rules.mayEndQuarantineWithWallClockTokenFloor()
+                && recovery.quarantineTimer.mayEndWithWallClockTokenFloor(responding < size ? 2 : 1, responding >= engine.quorum)) {
+            node.wallClockRecoveryCount++;
             status = nodes.stream().map(this::status).toList();
-            admit(node, watch, watch.timer.clockLeadMicros());
+            endQuarantine(node, recovery, recovery.quarantineTimer.tokenFloorLeadOverWallClockMicros());
         }
-        watch.isReadingFloor = false;
+        recovery.isReadingTokensOfOtherNodes = false;
     }
 
-    private void admit(TrackedNode node, Recovery watch, long leadMicros) {
-        long read = watch.greatestTokenByNode.values().stream()
+    private void endQuarantine(TrackedNode node, Recovery recovery, long leadMicros) {
+        long read = recovery.greatestTokenByNode.values().stream()
                 .mapToLong(Long::longValue)
                 .max()
                 .orElse(0);
-        Reply.Forgotten dataLoss = watch.dataLoss;
+        Reply.Forgotten dataLoss = recovery.dataLoss;
         long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + leadMicros);
         long longest = engine.maxLeaseDuration.toMillis();
         engine.send(
                 node.index,
                 new Request.Admit(dataLoss.run(), dataLoss.nonce(), floor, longest, dataLoss.durable()),
-                reply -> onAdmitted(node, reply));
+                reply -> onEndQuarantineReply(node, reply));
     }
 
     /**
@@ -345,7 +345,7 @@ final class Quarantine {
                 : nodes.stream()
                         .filter(node -> node.state == State.QUARANTINED)
                         .flatMap(node -> Stream.ofNullable(node.recovery))
-                        .map(watch -> watch.timer.expectedEnd(times))
+                        .map(recovery -> recovery.quarantineTimer.expectedEnd(times))
                         .sorted()
                         .skip(missing - 1)
                         .findFirst();
@@ -355,7 +355,7 @@ final class Quarantine {
      * Requests the node's status as soon as its quarantine has ended, instead of at the next poll. Waiters are woken
      * only when a status reply shows that the node votes again.
      */
-    private void onAdmitted(TrackedNode node, Reply reply) {
+    private void onEndQuarantineReply(TrackedNode node, Reply reply) {
         if (reply instanceof Reply.Done) {
             requestStatusNow(node.index);
         }
@@ -371,11 +371,11 @@ final class Quarantine {
     private static final class TrackedNode {
         private final int index;
         private State state = State.UNREACHABLE;
-        private String reason = "status not known yet";
-        private Optional<FailureCause> cause = Optional.empty();
-        private @Nullable RememberedGeneration lastSeenGeneration;
+        private String statusReason = "status not known yet";
+        private Optional<FailureCause> failureCause = Optional.empty();
+        private @Nullable LastSeenDataGeneration lastSeenDataGeneration;
         private @Nullable Recovery recovery;
-        private int wallClockAdmissionCount;
+        private int wallClockRecoveryCount;
         private boolean isStatusRequestInFlight;
         private Environment.Timer pollTimer = () -> {};
 
@@ -385,29 +385,29 @@ final class Quarantine {
 
         void setState(State updated, String why) {
             state = updated;
-            reason = why;
+            statusReason = why;
         }
 
-        void rememberGeneration(String generation, long max) {
-            RememberedGeneration known = lastSeenGeneration;
-            lastSeenGeneration = known != null && known.generation().equals(generation)
-                    ? new RememberedGeneration(generation, Math.max(known.greatestToken(), max))
-                    : new RememberedGeneration(generation, max);
+        void rememberDataGeneration(String generation, long max) {
+            LastSeenDataGeneration known = lastSeenDataGeneration;
+            lastSeenDataGeneration = known != null && known.generation().equals(generation)
+                    ? new LastSeenDataGeneration(generation, Math.max(known.greatestToken(), max))
+                    : new LastSeenDataGeneration(generation, max);
         }
     }
 
     /** The recovery from one data loss of a node: its quarantine timer, and the tokens read from the other nodes. */
     private static final class Recovery {
         private final Reply.Forgotten dataLoss;
-        private final QuarantineTimer timer;
+        private final QuarantineTimer quarantineTimer;
         private final Map<Integer, Long> greatestTokenByNode = new HashMap<>();
-        private boolean isReadingFloor;
+        private boolean isReadingTokensOfOtherNodes;
         private int pendingReplies;
-        private int nodesWithDataLoss;
+        private int otherNodesWithDataLossCount;
 
         Recovery(Reply.Forgotten dataLoss, QuarantineTimer timer) {
             this.dataLoss = dataLoss;
-            this.timer = timer;
+            this.quarantineTimer = timer;
         }
     }
 }

@@ -15,27 +15,27 @@ import org.jspecify.annotations.Nullable;
 final class QuarantineTimer {
 
     private final Engine engine;
-    private final @Nullable EarlyAdmission earlyAdmission;
+    private final @Nullable EarlyAdmission earlyQuarantineEndPolicy;
     private final Runnable onPossiblyOver;
     private final Tick startedAt;
     private final Instant startedAtWallTime;
-    private final long maxLeaseNanos;
+    private final long fullQuarantineNanos;
 
     /**
      * The length of the quarantine: {@code maxLeaseDuration}, or less if the operator reports that all leases in use
      * are shorter. It covers every lease that the node may have lost.
      */
-    private long leaseBoundNanos;
+    private long requiredQuarantineNanos;
 
-    private boolean hasReadLeaseBound;
-    private boolean isQueryInFlight;
-    private WallClockPermission wallClockAdmission = WallClockPermission.REFUSED;
+    private boolean hasReceivedQuarantineLengthFromOperator;
+    private boolean isOperatorQueryInFlight;
+    private WallClockTokenFloorPermission wallClockTokenFloorPermission = WallClockTokenFloorPermission.REFUSED;
 
     /**
      * Whether the operator lets the quarantine end early even if too few other nodes can be read. The node's fencing
      * tokens then restart from the wall clock.
      */
-    private enum WallClockPermission {
+    private enum WallClockTokenFloorPermission {
         /** The operator may allow it, but has not answered {@link EarlyAdmission#mayUseClock} yet. */
         UNDECIDED,
         ALLOWED,
@@ -47,14 +47,14 @@ final class QuarantineTimer {
      *
      * @param onPossiblyOver runs when the quarantine may have ended
      */
-    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyAdmission, Runnable onPossiblyOver) {
+    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyQuarantineEndPolicy, Runnable onPossiblyOver) {
         this.engine = engine;
-        this.earlyAdmission = earlyAdmission;
+        this.earlyQuarantineEndPolicy = earlyQuarantineEndPolicy;
         this.onPossiblyOver = onPossiblyOver;
         this.startedAt = engine.now();
         this.startedAtWallTime = Instant.EPOCH.plus(engine.environment.wallMicros(), ChronoUnit.MICROS);
-        this.maxLeaseNanos = engine.maxLeaseDuration.toNanos();
-        setLeaseBound(maxLeaseNanos);
+        this.fullQuarantineNanos = engine.maxLeaseDuration.toNanos();
+        setRequiredQuarantine(fullQuarantineNanos);
     }
 
     /**
@@ -62,21 +62,21 @@ final class QuarantineTimer {
      * quarantine to that limit. The request is made after the data loss was seen, so the limit covers every lease that
      * the node may have lost.
      */
-    void readLeaseBound() {
-        if (earlyAdmission != null && !hasReadLeaseBound) {
-            queryOperator(earlyAdmission::readBound, read -> {
-                hasReadLeaseBound = true;
+    void requestShorterQuarantineFromOperator() {
+        if (earlyQuarantineEndPolicy != null && !hasReceivedQuarantineLengthFromOperator) {
+            queryOperator(earlyQuarantineEndPolicy::readBound, read -> {
+                hasReceivedQuarantineLengthFromOperator = true;
                 if (read.duration().compareTo(engine.maxLeaseDuration) < 0) {
-                    wallClockAdmission =
-                            read.alsoByClock() ? WallClockPermission.UNDECIDED : WallClockPermission.REFUSED;
-                    setLeaseBound(read.duration().toNanos());
+                    wallClockTokenFloorPermission =
+                            read.alsoByClock() ? WallClockTokenFloorPermission.UNDECIDED : WallClockTokenFloorPermission.REFUSED;
+                    setRequiredQuarantine(read.duration().toNanos());
                 }
             });
         }
     }
 
-    private void setLeaseBound(long nanos) {
-        leaseBoundNanos = nanos;
+    private void setRequiredQuarantine(long nanos) {
+        requiredQuarantineNanos = nanos;
         engine.schedule(Math.max(1, addDriftMargin(nanos) - elapsedNanos()), onPossiblyOver);
     }
 
@@ -94,7 +94,7 @@ final class QuarantineTimer {
 
     /** Whether the quarantine has lasted so long that every lease that the node may have lost has expired. */
     boolean isOver() {
-        return hasElapsed(leaseBoundNanos);
+        return hasElapsed(requiredQuarantineNanos);
     }
 
     /**
@@ -105,43 +105,43 @@ final class QuarantineTimer {
      * @param quorumResponds whether a quorum of nodes responds. Otherwise nothing is gained by ending the quarantine
      *     early
      */
-    boolean mayAdmitByClock(int periods, boolean quorumResponds) {
-        if (hasElapsed(periods * maxLeaseNanos)) {
+    boolean mayEndWithWallClockTokenFloor(int periods, boolean quorumResponds) {
+        if (hasElapsed(periods * fullQuarantineNanos)) {
             return true;
         }
-        if (earlyAdmission == null || !quorumResponds || !hasElapsed(periods * leaseBoundNanos)) {
+        if (earlyQuarantineEndPolicy == null || !quorumResponds || !hasElapsed(periods * requiredQuarantineNanos)) {
             return false;
         }
-        if (wallClockAdmission == WallClockPermission.UNDECIDED) {
+        if (wallClockTokenFloorPermission == WallClockTokenFloorPermission.UNDECIDED) {
             Duration watched = Duration.ofNanos(elapsedNanos());
-            queryOperator(() -> earlyAdmission.mayUseClock(watched), isAllowed -> {
-                wallClockAdmission = isAllowed ? WallClockPermission.ALLOWED : WallClockPermission.REFUSED;
+            queryOperator(() -> earlyQuarantineEndPolicy.mayUseClock(watched), isAllowed -> {
+                wallClockTokenFloorPermission = isAllowed ? WallClockTokenFloorPermission.ALLOWED : WallClockTokenFloorPermission.REFUSED;
                 onPossiblyOver.run();
             });
         }
-        return wallClockAdmission == WallClockPermission.ALLOWED;
+        return wallClockTokenFloorPermission == WallClockTokenFloorPermission.ALLOWED;
     }
 
     /**
      * How many microseconds ahead of the wall clock the node's fencing tokens restart. It is the time by which the
      * quarantine was shortened, so that as much clock skew is tolerated as after a full one.
      */
-    long clockLeadMicros() {
-        return engine.rules.clockLeadMicros(elapsedNanos(), maxLeaseNanos);
+    long tokenFloorLeadOverWallClockMicros() {
+        return engine.rules.tokenFloorLeadOverWallClockMicros(elapsedNanos(), fullQuarantineNanos);
     }
 
-    /** Estimates the wall time at which {@link #mayAdmitByClock} becomes true. For display only. */
+    /** Estimates the wall time at which {@link #mayEndWithWallClockTokenFloor} becomes true. For display only. */
     Instant expectedEnd(int periods) {
         return startedAtWallTime.plusNanos(addDriftMargin(
-                periods * (wallClockAdmission == WallClockPermission.REFUSED ? maxLeaseNanos : leaseBoundNanos)));
+                periods * (wallClockTokenFloorPermission == WallClockTokenFloorPermission.REFUSED ? fullQuarantineNanos : requiredQuarantineNanos)));
     }
 
     private <T> void queryOperator(Supplier<CompletionStage<T>> request, Consumer<T> onResponse) {
-        if (!isQueryInFlight) {
-            isQueryInFlight = true;
+        if (!isOperatorQueryInFlight) {
+            isOperatorQueryInFlight = true;
             engine.runCallback(() -> request.get()
                     .whenComplete((response, failure) -> engine.run(() -> {
-                        isQueryInFlight = false;
+                        isOperatorQueryInFlight = false;
                         if (failure == null) {
                             onResponse.accept(response);
                         }

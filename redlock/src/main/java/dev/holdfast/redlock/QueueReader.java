@@ -31,7 +31,7 @@ final class QueueReader {
      * The most recent listing of a queue. Each listing waits for the previous one. Concurrent listings could be batched
      * into one Redis call, and their combined response could exceed the size limit.
      */
-    private final AtomicReference<CompletableFuture<?>> lastListing = new AtomicReference<>(completedFuture(null));
+    private final AtomicReference<CompletableFuture<?>> lastQueueListing = new AtomicReference<>(completedFuture(null));
 
     QueueReader(Engine engine, ClaimRegistry claimRegistry, CongestionThrottle congestionThrottle) {
         this.congestionThrottle = congestionThrottle;
@@ -42,7 +42,7 @@ final class QueueReader {
     /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
     CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing than) {
         return hasWaitersAhead(
-                slotName, claimRegistry.rankQueryId(than.boundaryPosition(engine.environment.wallMicros())), 1);
+                slotName, claimRegistry.dummyWaiterIdForRankQuery(than.queuePositionBehindHigherPriorities(engine.environment.wallMicros())), 1);
     }
 
     /**
@@ -57,7 +57,7 @@ final class QueueReader {
     }
 
     private CompletableFuture<Optional<String>> findRequestingWaiterUnlessQueueTooLong(String slotName) {
-        return hasWaitersAhead(slotName, claimRegistry.newLastWaiterId(), MAX_LISTED_WAITERS)
+        return hasWaitersAhead(slotName, claimRegistry.newWaiterIdAtEndOfQueue(), MAX_LISTED_WAITERS)
                 .thenCompose(isTooLong ->
                         isTooLong ? completedFuture(Optional.of("")) : listFirstRequestingWaiter(slotName));
     }
@@ -78,7 +78,7 @@ final class QueueReader {
      */
     private CompletableFuture<Optional<String>> listFirstRequestingWaiter(String slotName) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
-        lastListing
+        lastQueueListing
                 .getAndSet(result)
                 .thenCompose(_ -> firstNameReportedByQuorum(
                         new Request.Enlist(slotName, "", 0), QueueReader::requestingWaiterNames))

@@ -47,7 +47,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * How long a lower-priority waiter delays its attempt if it is first in the queue. This usually leaves time for the
      * responses to a last poll, which would show a higher-priority waiter that has just joined.
      */
-    private static final long FINAL_POLL_WAIT_NANOS = 12 * DELAY_PER_RANK_NANOS;
+    private static final long FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS = 12 * DELAY_PER_RANK_NANOS;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int MISSED_POLLS_UNTIL_EXPIRY = 3;
@@ -62,13 +62,13 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private static final int MAX_EXTRA_POLL_INTERVALS = 7;
 
     /** The time that a process needs after an outage to reconnect and to see that a node votes. */
-    private static final long REJOIN_AFTER_OUTAGE_NANOS = 1_500_000_000;
+    private static final long QUEUE_REJOIN_TIME_AFTER_OUTAGE_NANOS = 1_500_000_000;
 
     /**
      * A waiter that polls less often because it receives notifications still polls at least this long before its queue
      * entry would expire. Each poll refreshes the entry.
      */
-    private static final long EXPIRY_MARGIN_NANOS = 2 * LeaseTiming.MAX_REQUEST_TIMEOUT.toNanos();
+    private static final long QUEUE_ENTRY_EXPIRY_MARGIN_NANOS = 2 * LeaseTiming.MAX_REQUEST_TIMEOUT.toNanos();
 
     /**
      * A waiter with fewer than this many waiters ahead always subscribes to the lock's notifications. It may switch to
@@ -85,7 +85,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private final boolean isTryLock;
 
     /** Whether the waiter has no timeout, so that its polls may be throttled during congestion. */
-    private final boolean isStandby;
+    private final boolean waitsWithoutTimeout;
 
     /** A single instance, so that {@link CongestionThrottle} queues it only once. */
     private final Runnable syncWithNodes = this::syncWithNodes;
@@ -94,15 +94,15 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private final List<Subscription> subscriptions = new ArrayList<>(0);
 
     /** The number of waiters ahead of this one, by node index. */
-    private final int[] ranks;
+    private final int[] queueRanksByNode;
 
     /** The attempt id in the last record that each node showed, by node index. */
-    private final String[] lastAttemptIds;
+    private final String[] lastSeenAttemptIdsByNode;
 
-    private final RequestBatcher.Participant batchParticipant;
-    private Environment.@Nullable Timer nextPoll;
+    private final RequestBatcher.BatchableTask batchedPollTask;
+    private Environment.@Nullable Timer nextPollTimer;
     private volatile @Nullable LocalWaitQueue localQueue;
-    private volatile boolean joined;
+    private volatile boolean isInRedisQueue;
     private long pollIntervalNanos;
     private String waiterId;
 
@@ -113,9 +113,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * How long this waiter leaves a free lock to waiters with a higher priority or a better preference, before it tries
      * itself.
      */
-    private long headStartNanos;
+    private long headStartForOthersNanos;
 
-    private int preference;
+    private int preferenceRank;
     private final BitSet nodesWithFailedPoll = new BitSet(0);
     private @Nullable Tick lastOutageAt;
 
@@ -123,12 +123,12 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private BitSet nodesWithFreshRank = new BitSet(0);
 
     /** For each node, when its last notification arrived if that was a renewal; otherwise null. */
-    private final @Nullable Tick[] renewedAt;
+    private final @Nullable Tick[] lastRenewalNotificationAtByNode;
 
     /** When a notification of a new holder last moved this waiter forward in the queue. */
-    private @Nullable Tick lastMovedUpAt;
+    private @Nullable Tick lastMovedUpInQueueAt;
 
-    private Environment.@Nullable Timer nextFastPoll;
+    private Environment.@Nullable Timer unsubscribedPollTimer;
 
     QueuedWaiter(
             ContenderContext contenderContext,
@@ -141,17 +141,17 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         this.contenderContext = contenderContext;
         this.engine = contenderContext.engine;
         this.isTryLock = waitMode instanceof WaitMode.WhileVanished;
-        this.isStandby = waitMode instanceof WaitMode.Forever;
+        this.waitsWithoutTimeout = waitMode instanceof WaitMode.Forever;
         this.lock = lock;
         this.slotName = slotName;
         this.timing = timing;
         this.waiterId = waiterId;
         this.observer = observer;
-        this.ranks = new int[engine.nodeCount()];
-        this.renewedAt = new @Nullable Tick[engine.nodeCount()];
-        this.lastAttemptIds = new String[engine.nodeCount()];
-        Arrays.fill(lastAttemptIds, LockRecord.FREE);
-        this.batchParticipant = engine.batcher.newParticipant(this::pollInBatch);
+        this.queueRanksByNode = new int[engine.nodeCount()];
+        this.lastRenewalNotificationAtByNode = new @Nullable Tick[engine.nodeCount()];
+        this.lastSeenAttemptIdsByNode = new String[engine.nodeCount()];
+        Arrays.fill(lastSeenAttemptIdsByNode, LockRecord.FREE);
+        this.batchedPollTask = engine.batcher.newBatchableTask(this::pollInBatch);
     }
 
     String waiterId() {
@@ -161,17 +161,17 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /**
      * Whether this waiter yields to waiters with a higher priority or a better preference, even if they arrive later.
      */
-    boolean yieldsToOthers() {
-        return headStartNanos > 0;
+    boolean yieldsToHigherPriorityWaiters() {
+        return headStartForOthersNanos > 0;
     }
 
     /** Changes the waiter's id, and with it its queue position. The waiter keeps its subscriptions and observations. */
     void changePosition(String id, Standing standing, int newPreference) {
         String before = waiterId;
-        headStartNanos = standing.headStartNanos(newPreference);
-        preference = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
+        headStartForOthersNanos = standing.headStartForOthersNanos(newPreference);
+        preferenceRank = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
         waiterId = id;
-        if (joined) {
+        if (isInRedisQueue) {
             contenderContext.removePoller(before);
             contenderContext.addPoller(id, this::poll);
             refreshRank();
@@ -183,7 +183,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * if none. After an outage of the nodes the queue is empty, and waiters rejoin it at different times.
      */
     long nanosUntilPreferredWaitersRejoin(Tick now) {
-        return lastOutageAt == null ? 0 : preference * REJOIN_AFTER_OUTAGE_NANOS - now.leastSince(lastOutageAt);
+        return lastOutageAt == null ? 0 : preferenceRank * QUEUE_REJOIN_TIME_AFTER_OUTAGE_NANOS - now.leastSince(lastOutageAt);
     }
 
     /**
@@ -191,7 +191,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * higher priority may have joined since the last poll.
      */
     void onLockAcquirable() {
-        if (yieldsToOthers()) {
+        if (yieldsToHigherPriorityWaiters()) {
             refreshRank();
         }
     }
@@ -202,12 +202,12 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      */
     private void refreshRank() {
         nodesWithFreshRank = new BitSet(0);
-        pollAll();
+        pollAllNodes();
     }
 
     /** Whether the waiter has joined the queue on the Redis nodes, and does not only wait in the local queue. */
-    boolean isJoined() {
-        return joined;
+    boolean isInRedisQueue() {
+        return isInRedisQueue;
     }
 
     /**
@@ -216,7 +216,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      */
     Optional<Holder> cachedHolderOr(Optional<Holder> observed) {
         LocalWaitQueue in = localQueue;
-        return in == null || joined ? observed : in.holder();
+        return in == null || isInRedisQueue ? observed : in.holder();
     }
 
     /**
@@ -225,7 +225,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * @param watch what the waiter has observed since it began to contend
      * @return the {@link RecordWatch} that this process's waiters share
      */
-    RecordWatch enter(RecordWatch watch, Tick since) {
+    RecordWatch enterLocalQueue(RecordWatch watch, Tick since) {
         LocalWaitQueue in = localQueue;
         if (in == null) {
             in = contenderContext.getOrCreateLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock), watch, since);
@@ -233,7 +233,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
             localQueue = in;
             engine.runAfterTask(() -> contenderContext.observer.joinedQueue(lock.name()));
         }
-        return in.watch;
+        return in.sharedRecordWatch;
     }
 
     /**
@@ -241,16 +241,16 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * that no change is missed in between.
      */
     @Override
-    public void onReachedFront(int ahead) {
-        joined = true;
-        Arrays.fill(ranks, ahead);
+    public void onMayJoinRedisQueue(int ahead) {
+        isInRedisQueue = true;
+        Arrays.fill(queueRanksByNode, ahead);
         contenderContext.addPoller(waiterId, this::poll);
         subscribe();
         pollInBatch(engine.batcher.newSoloBatch());
     }
 
     private void subscribe() {
-        for (int node = 0; node < ranks.length; node++) {
+        for (int node = 0; node < queueRanksByNode.length; node++) {
             int at = node;
             subscriptions.add(engine.subscribe(node, slotName, () -> poll(at), change -> onChange(at, change)));
         }
@@ -259,8 +259,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private void unsubscribe() {
         subscriptions.forEach(Subscription::cancel);
         subscriptions.clear();
-        if (nextFastPoll != null) {
-            nextFastPoll.cancel();
+        if (unsubscribedPollTimer != null) {
+            unsubscribedPollTimer.cancel();
         }
     }
 
@@ -269,7 +269,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * holders since.
      */
     boolean isPollingOnly() {
-        return joined && subscriptions.isEmpty();
+        return isInRedisQueue && subscriptions.isEmpty();
     }
 
     /**
@@ -277,19 +277,19 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * can replace the notifications of two hand-overs, it unsubscribes and polls instead. It does so only if it is the
      * process's only waiter for the slot, because the others would keep the shared subscription open.
      */
-    private void onMovedUp() {
+    private void onMovedUpInQueue() {
         Tick now = engine.now();
-        long handover = lastMovedUpAt == null ? MAX_RANK_DELAY_NANOS : now.mostSince(lastMovedUpAt);
-        lastMovedUpAt = now;
+        long handover = lastMovedUpInQueueAt == null ? MAX_RANK_DELAY_NANOS : now.mostSince(lastMovedUpInQueueAt);
+        lastMovedUpInQueueAt = now;
         if (2 * handover <= attemptDelayNanos()
                 && rank() >= 2 * ALWAYS_SUBSCRIBED_BELOW_RANK
                 && !isPollingOnly()
-                && !yieldsToOthers()
+                && !yieldsToHigherPriorityWaiters()
                 && !isTryLock
                 && localQueue != null
                 && localQueue.hasOneWaiter()) {
             unsubscribe();
-            scheduleFastPoll(handover);
+            schedulePollWhileUnsubscribed(handover);
         }
     }
 
@@ -300,12 +300,12 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      *
      * @param handover the recent time from one holder to the next, in nanoseconds
      */
-    private void scheduleFastPoll(long handover) {
+    private void schedulePollWhileUnsubscribed(long handover) {
         int before = rank();
         long interval = Math.min(
                 before * Math.clamp(handover / 2, DELAY_PER_RANK_NANOS / 2, DELAY_PER_RANK_NANOS),
                 MAX_RANK_DELAY_NANOS);
-        nextFastPoll = engine.schedule(interval, () -> {
+        unsubscribedPollTimer = engine.schedule(interval, () -> {
             BitSet replied = new BitSet();
             IntConsumer decide = node -> {
                 replied.set(node);
@@ -313,12 +313,12 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
                     return;
                 }
                 if (rank() < before && rank() >= ALWAYS_SUBSCRIBED_BELOW_RANK) {
-                    scheduleFastPoll(interval / (before - rank()));
+                    schedulePollWhileUnsubscribed(interval / (before - rank()));
                 } else {
                     subscribe();
                 }
             };
-            for (int node = 0; node < ranks.length; node++) {
+            for (int node = 0; node < queueRanksByNode.length; node++) {
                 poll(node, decide);
             }
         });
@@ -337,23 +337,23 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         if (in.isEmpty()) {
             contenderContext.removeLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock));
         }
-        if (joined) {
-            withdraw();
+        if (isInRedisQueue) {
+            leaveRedisQueue();
         }
     }
 
-    private void withdraw() {
-        joined = false;
+    private void leaveRedisQueue() {
+        isInRedisQueue = false;
         contenderContext.removePoller(waiterId);
         unsubscribe();
         cancelNextPoll();
-        pollAll();
+        pollAllNodes();
     }
 
     private void cancelNextPoll() {
-        batchParticipant.cancel();
-        if (nextPoll != null) {
-            nextPoll.cancel();
+        batchedPollTask.cancel();
+        if (nextPollTimer != null) {
+            nextPollTimer.cancel();
         }
     }
 
@@ -366,12 +366,12 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         long ahead = rank() + (isTryLock ? 1L : 0);
         long turn = Math.min(ahead * DELAY_PER_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
-        return yieldsToOthers() ? turn + (isFirst ? FINAL_POLL_WAIT_NANOS : headStartNanos) : turn;
+        return yieldsToHigherPriorityWaiters() ? turn + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForOthersNanos) : turn;
     }
 
     /** How many waiters are ahead of this one: the median of the ranks on all nodes. */
     private int rank() {
-        int[] sorted = ranks.clone();
+        int[] sorted = queueRanksByNode.clone();
         Arrays.sort(sorted);
         return sorted[sorted.length / 2];
     }
@@ -385,26 +385,26 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         int steps = (int) Math.min(
                 Math.max(
                         rank() / WAITERS_PER_EXTRA_POLL_INTERVAL,
-                        engine.congestionDelayNanos() / CongestionMonitor.MIN_DELAY_NANOS),
+                        engine.congestionDelayNanos() / CongestionMonitor.CONGESTION_THRESHOLD_NANOS),
                 MAX_EXTRA_POLL_INTERVALS);
         pollIntervalNanos = timing.pollEvery() * (1 + steps);
         long next = (long) (pollIntervalNanos * jitter);
         if (isNotifiedOfRenewals(round.startedAt)) {
-            long latest = MISSED_POLLS_UNTIL_EXPIRY * timing.pollEvery() - EXPIRY_MARGIN_NANOS;
+            long latest = MISSED_POLLS_UNTIL_EXPIRY * timing.pollEvery() - QUEUE_ENTRY_EXPIRY_MARGIN_NANOS;
             next = Math.max(next, (long) (latest * (1 - round.sharedRandom() / 10)));
         }
-        nextPoll = engine.schedule(next, () -> batchParticipant.runBatch(engine.now()));
-        batchParticipant.schedulePoll(round.startedAt, next);
-        pollAll();
+        nextPollTimer = engine.schedule(next, () -> batchedPollTask.runBatch(engine.now()));
+        batchedPollTask.schedulePoll(round.startedAt, next);
+        pollAllNodes();
     }
 
     private boolean isNotifiedOfRenewals(Tick now) {
         long recently = timing.renewEvery() + timing.operationTimeout();
-        return Arrays.stream(renewedAt).allMatch(at -> at != null && now.mostSince(at) <= recently);
+        return Arrays.stream(lastRenewalNotificationAtByNode).allMatch(at -> at != null && now.mostSince(at) <= recently);
     }
 
-    private void pollAll() {
-        if (isStandby) {
+    private void pollAllNodes() {
+        if (waitsWithoutTimeout) {
             contenderContext.standbyPollThrottle.submit(syncWithNodes);
         } else {
             syncWithNodes();
@@ -416,15 +416,15 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * nodes with the current id, if the waiter is still queued. Several changes since the last call are coalesced.
      */
     private void syncWithNodes() {
-        withdrawOutdatedId();
-        for (int node = 0; node < ranks.length; node++) {
+        removeOutdatedIdFromRedisQueue();
+        for (int node = 0; node < queueRanksByNode.length; node++) {
             poll(node, _ -> {});
         }
     }
 
-    private void withdrawOutdatedId() {
-        if (!lastSentWaiterId.isEmpty() && !(joined && lastSentWaiterId.equals(waiterId))) {
-            for (int node = 0; node < ranks.length; node++) {
+    private void removeOutdatedIdFromRedisQueue() {
+        if (!lastSentWaiterId.isEmpty() && !(isInRedisQueue && lastSentWaiterId.equals(waiterId))) {
+            for (int node = 0; node < queueRanksByNode.length; node++) {
                 engine.send(node, new Request.Withdraw(slotName, lastSentWaiterId), _ -> {});
             }
             lastSentWaiterId = "";
@@ -432,16 +432,16 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     private void poll(int node) {
-        if (isStandby && engine.congestionDelayNanos() > 0) {
-            pollAll();
+        if (waitsWithoutTimeout && engine.congestionDelayNanos() > 0) {
+            pollAllNodes();
         } else {
             poll(node, _ -> {});
         }
     }
 
     private void poll(int node, IntConsumer afterReply) {
-        if (joined) {
-            withdrawOutdatedId();
+        if (isInRedisQueue) {
+            removeOutdatedIdFromRedisQueue();
             lastSentWaiterId = waiterId;
             long ttlMillis = MISSED_POLLS_UNTIL_EXPIRY * pollIntervalNanos / 1_000_000;
             BitSet responded = nodesWithFreshRank;
@@ -456,13 +456,13 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     private void onPolled(int node, Reply reply) {
-        if (ranks.length - nodesWithFailedPoll.cardinality() < engine.quorum) {
+        if (queueRanksByNode.length - nodesWithFailedPoll.cardinality() < engine.quorum) {
             lastOutageAt = engine.now();
         }
         nodesWithFailedPoll.set(node, !(reply instanceof Reply.Observed));
         if (reply instanceof Reply.Observed observed) {
-            ranks[node] = observed.rank();
-            lastAttemptIds[node] = observed.record().attempt();
+            queueRanksByNode[node] = observed.rank();
+            lastSeenAttemptIdsByNode[node] = observed.record().attempt();
             forwardObservation(node, observed);
         }
     }
@@ -470,18 +470,18 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private void onChange(int node, Reply.Observed change) {
         LockRecord record = change.record();
         // A new holder is probably the first waiter of the queue, so estimate that our rank has dropped by one.
-        if (!record.isFree() && !record.attempt().equals(lastAttemptIds[node]) && ranks[node] > 0) {
+        if (!record.isFree() && !record.attempt().equals(lastSeenAttemptIdsByNode[node]) && queueRanksByNode[node] > 0) {
             int before = rank();
-            ranks[node]--;
+            queueRanksByNode[node]--;
             if (rank() < before) {
-                onMovedUp();
+                onMovedUpInQueue();
             }
-            if (ranks[node] == RANK_THAT_TRIGGERS_POLL) {
+            if (queueRanksByNode[node] == RANK_THAT_TRIGGERS_POLL) {
                 poll(node);
             }
         }
-        renewedAt[node] = record.isHeld() && record.attempt().equals(lastAttemptIds[node]) ? engine.now() : null;
-        lastAttemptIds[node] = record.attempt();
+        lastRenewalNotificationAtByNode[node] = record.isHeld() && record.attempt().equals(lastSeenAttemptIdsByNode[node]) ? engine.now() : null;
+        lastSeenAttemptIdsByNode[node] = record.attempt();
         forwardObservation(node, change);
     }
 

@@ -17,7 +17,7 @@ final class RecordWatch {
 
     private final SafetyRules rules;
     private final int quorum;
-    private final @Nullable Observation[] observations;
+    private final @Nullable Observation[] observationsByNode;
     private final long[] tokensByNode;
 
     /** When each node last reported its record; null if it has failed to vote since then. */
@@ -27,12 +27,12 @@ final class RecordWatch {
      * The holder's last observed renewal happened after this time, which is when the node last showed the previous
      * record. Null if no renewal was observed.
      */
-    private @Nullable Tick renewedAfter;
+    private @Nullable Tick lastRenewalNotBefore;
 
     RecordWatch(SafetyRules rules, int nodes) {
         this.rules = rules;
         this.quorum = rules.quorum(nodes);
-        this.observations = new @Nullable Observation[nodes];
+        this.observationsByNode = new @Nullable Observation[nodes];
         this.tokensByNode = new long[nodes];
         this.lastReportedAt = new @Nullable Tick[nodes];
     }
@@ -43,15 +43,15 @@ final class RecordWatch {
      * @param nodeToken the lock's greatest fencing token on that node
      */
     void recordObservation(int node, LockRecord record, long nodeToken, Tick now) {
-        Observation before = observations[node];
+        Observation before = observationsByNode[node];
         Tick shownBefore = lastReportedAt[node];
         if (before != null
                 && shownBefore != null
                 && before.record().attempt().equals(record.attempt())
                 && before.record().operation() != record.operation()) {
-            renewedAfter = shownBefore;
+            lastRenewalNotBefore = shownBefore;
         }
-        observations[node] = rules.observe(before, record, now);
+        observationsByNode[node] = rules.updateObservation(before, record, now);
         tokensByNode[node] = nodeToken;
         lastReportedAt[node] = now;
     }
@@ -66,7 +66,7 @@ final class RecordWatch {
 
     /** Whether any node showed a record that is not free. */
     boolean isTakenOnAnyNode() {
-        return Arrays.stream(observations)
+        return Arrays.stream(observationsByNode)
                 .anyMatch(at -> at != null && !at.record().isFree());
     }
 
@@ -74,8 +74,8 @@ final class RecordWatch {
      * Returns the evidence that a request needs to replace an expired holder: the node's record, and how long it has
      * been unchanged.
      */
-    Request.Witness expiryWitness(int node, Tick now) {
-        Observation at = observations[node];
+    Request.Witness leaseExpiryEvidence(int node, Tick now) {
+        Observation at = observationsByNode[node];
         return at == null || at.record().isFree()
                 ? Request.Witness.NOTHING
                 : new Request.Witness(
@@ -91,8 +91,8 @@ final class RecordWatch {
      * @param from older observations are ignored
      */
     long nanosUntilAcquirable(String waiterId, Tick from, Tick now) {
-        long[] left = new long[observations.length];
-        for (int node = 0; node < observations.length; node++) {
+        long[] left = new long[observationsByNode.length];
+        for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, from);
             left[node] = at == null
                     ? Long.MAX_VALUE
@@ -109,18 +109,18 @@ final class RecordWatch {
 
     /** Whether any node has reserved the lock for this waiter. */
     boolean isReservedFor(String waiterId) {
-        return Arrays.stream(observations)
+        return Arrays.stream(observationsByNode)
                 .anyMatch(at -> at != null && at.record().isReservedFor(waiterId));
     }
 
     /** Whether any node showed a renewal of the record since {@code from}. */
     boolean sawRenewal(Tick from) {
-        return renewedAfter != null && renewedAfter.leastSince(from) >= 0;
+        return lastRenewalNotBefore != null && lastRenewalNotBefore.leastSince(from) >= 0;
     }
 
     /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code from}. */
     Optional<String> holderAttemptId(Tick from) {
-        for (int node = 0; node < observations.length; node++) {
+        for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, from);
             if (at != null
                     && at.record().isHeld()
@@ -138,7 +138,7 @@ final class RecordWatch {
     Optional<Holder> holder(Tick from) {
         return holderAttemptId(from).map(attempt -> {
             long token = 0;
-            for (int node = 0; node < observations.length && token == 0; node++) {
+            for (int node = 0; node < observationsByNode.length && token == 0; node++) {
                 token = tokensByNode[node] > 0 && countNodesShowing(attempt, from, tokensByNode[node]) >= quorum
                         ? tokensByNode[node]
                         : 0;
@@ -153,11 +153,11 @@ final class RecordWatch {
      */
     boolean isLeaseUnexpiredByWallClock(Tick from, long wallMicros) {
         Optional<String> holding = holderAttemptId(from);
-        for (int node = 0; node < observations.length && holding.isPresent(); node++) {
+        for (int node = 0; node < observationsByNode.length && holding.isPresent(); node++) {
             Observation at = observationSince(node, from);
             if (at != null && at.record().attempt().equals(holding.get())) {
                 long age = wallMicros
-                        - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observations.length);
+                        - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observationsByNode.length);
                 long lease = at.record().leaseMillis() * 1000;
                 if (age > -lease / 2 && age < lease) {
                     return true;
@@ -172,9 +172,9 @@ final class RecordWatch {
      * {@link Lease#releaseAndKeep} since {@code from}; otherwise 0.
      */
     long remainingKeepForMillis(Tick from, long wallMillis) {
-        for (int node = 0; node < observations.length; node++) {
+        for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, from);
-            if (at != null && at.record().isKept()) {
+            if (at != null && at.record().isInKeepForPeriod()) {
                 // Clamped, because the former holder's wall clock may differ from ours.
                 long longest = Math.max(1, at.record().leaseMillis());
                 return Math.clamp(at.record().operation() - wallMillis, 1, longest);
@@ -186,7 +186,7 @@ final class RecordWatch {
     /** Counts the nodes that show this attempt with this fencing token. The token 0 matches any token. */
     private int countNodesShowing(String attempt, Tick from, long nodeToken) {
         int nodes = 0;
-        for (int node = 0; node < observations.length; node++) {
+        for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, from);
             boolean shows = at != null && at.record().attempt().equals(attempt);
             nodes += shows && (nodeToken == 0 || tokensByNode[node] == nodeToken) ? 1 : 0;
@@ -196,6 +196,6 @@ final class RecordWatch {
 
     private @Nullable Observation observationSince(int node, Tick from) {
         Tick shown = lastReportedAt[node];
-        return shown != null && shown.leastSince(from) >= 0 ? observations[node] : null;
+        return shown != null && shown.leastSince(from) >= 0 ? observationsByNode[node] : null;
     }
 }

@@ -36,7 +36,7 @@ public final class Redlock implements AutoCloseable {
     private final Optional<String> cluster;
     private final Engine engine;
     private final ClaimRegistry claimRegistry;
-    private final ContenderContext contenders;
+    private final ContenderContext contenderContext;
     private final QueueReader queueReader;
     private final Quarantine quarantine;
 
@@ -113,12 +113,12 @@ public final class Redlock implements AutoCloseable {
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
         this.cluster = clusters.equals(Membership.SINGLE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
         this.claimRegistry = new ClaimRegistry(engine, holder, cluster.isPresent());
-        this.contenders = new ContenderContext(engine, claimRegistry, observer);
-        this.queueReader = new QueueReader(engine, claimRegistry, contenders.standbyPollThrottle);
-        this.quarantine = new Quarantine(engine, clusters, contenders::pollNodeForAllWaiters);
-        engine.onNodeStatusSuspect(quarantine::recheckStatus);
+        this.contenderContext = new ContenderContext(engine, claimRegistry, observer);
+        this.queueReader = new QueueReader(engine, claimRegistry, contenderContext.standbyPollThrottle);
+        this.quarantine = new Quarantine(engine, clusters, contenderContext::pollNodeForAllWaiters);
+        engine.onNodeStatusMayHaveChanged(quarantine::recheckStatus);
         engine.onClose(() -> {
-            contenders.runCloseHandlers();
+            contenderContext.runCloseHandlers();
             claimRegistry.completeDrainFuture();
         });
     }
@@ -132,7 +132,7 @@ public final class Redlock implements AutoCloseable {
         claimRegistry
                 .leaseStore()
                 .ifPresent(leases -> engine.run(() -> leases.takeUnfinishedReleases()
-                        .forEach(left -> LeaseResumption.finishRelease(engine, claimRegistry, left))));
+                        .forEach(left -> LeaseResumption.finishInterruptedRelease(engine, claimRegistry, left))));
         return this;
     }
 
@@ -157,7 +157,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public Redlock admitEarly(EarlyAdmission early) {
-        engine.run(() -> quarantine.admitEarly(early));
+        engine.run(() -> quarantine.enableShortenedQuarantines(early));
         return this;
     }
 
@@ -167,7 +167,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public List<SavedLeases.Entry> saved() {
-        return claimRegistry.leaseStore().map(EngineLeaseStore::entries).orElse(List.of());
+        return claimRegistry.leaseStore().map(EngineLeaseStore::listResumableLeases).orElse(List.of());
     }
 
     /**
@@ -186,7 +186,7 @@ public final class Redlock implements AutoCloseable {
      */
     public Contender resume(Lock lock, int slot, Contender.Listener listener) {
         check(lock);
-        return new Contender(contenders, lock, slot, listener);
+        return new Contender(contenderContext, lock, slot, listener);
     }
 
     /**
@@ -245,7 +245,7 @@ public final class Redlock implements AutoCloseable {
 
     private Contender contend(Lock lock, Duration wait, Contender.Listener listener, Executor callbacks) {
         check(lock);
-        return new Contender(contenders, lock, WaitMode.of(wait), listener, callbacks);
+        return new Contender(contenderContext, lock, WaitMode.of(wait), listener, callbacks);
     }
 
     /**
@@ -317,7 +317,7 @@ public final class Redlock implements AutoCloseable {
      * times a crashed holder's lease from now, instead of from its own first attempt. Does not block.
      */
     public void watch(Lock lock) {
-        engine.run(() -> contenders.prefetchRecord(lock.slotName(0)));
+        engine.run(() -> contenderContext.prefetchLockRecord(lock.slotName(0)));
     }
 
     /**
@@ -359,7 +359,7 @@ public final class Redlock implements AutoCloseable {
             return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, List.copyOf(faults)));
         }
         Duration until = Duration.ofNanos(watch.nanosUntilAcquirable("", from, now()));
-        return switch (Attempt.refusal(engine, watch, from, until).orElse(null)) {
+        return switch (Attempt.determineRefusal(engine, watch, from, until).orElse(null)) {
             case Acquisition.HeldByAnother held -> new Inspection.HeldBy(held.holder());
             case Acquisition.Kept(var left) -> new Inspection.Kept(left);
             case null, default -> new Inspection.Free();
@@ -417,7 +417,7 @@ public final class Redlock implements AutoCloseable {
 
     /** Calls an observer with the status of all nodes, now and after each change of a node's state. */
     public void observeNodes(Consumer<List<NodeStatus>> nodeObserver) {
-        quarantine.observe(nodeObserver);
+        quarantine.addStatusObserver(nodeObserver);
     }
 
     /** How many votes a lease needs. */
@@ -447,7 +447,7 @@ public final class Redlock implements AutoCloseable {
             throw new IllegalArgumentException(
                     "this process cannot move to cluster " + all.getFirst() + "; restart it");
         }
-        engine.run(() -> quarantine.shareWith(all));
+        engine.run(() -> quarantine.setSharingClusters(all));
     }
 
     /**
@@ -487,6 +487,6 @@ public final class Redlock implements AutoCloseable {
 
     /** Exposes the engine's internals to the simulation, which runs its checks as engine tasks. */
     ContenderContext contenderContext() {
-        return contenders;
+        return contenderContext;
     }
 }

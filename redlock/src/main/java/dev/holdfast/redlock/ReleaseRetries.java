@@ -44,7 +44,7 @@ final class ReleaseRetries {
     private final SequencedMap<String, Retry> retriesByAttempt = new LinkedHashMap<>(0);
 
     private final SequencedSet<Retry> dueRetries = new LinkedHashSet<>(0);
-    private int inFlight;
+    private int releasesInFlight;
     private boolean isNodeFailing;
     private boolean isBackingOff;
 
@@ -128,11 +128,11 @@ final class ReleaseRetries {
     }
 
     private void sendDue() {
-        while (!isBackingOff && !dueRetries.isEmpty() && inFlight < (isNodeFailing ? 1 : MAX_IN_FLIGHT)) {
+        while (!isBackingOff && !dueRetries.isEmpty() && releasesInFlight < (isNodeFailing ? 1 : MAX_IN_FLIGHT)) {
             Retry retry = dueRetries.removeFirst();
-            inFlight++;
+            releasesInFlight++;
             engine.send(node, retry.requestFactory.get(), reply -> {
-                inFlight--;
+                releasesInFlight--;
                 onReply(retry, reply);
                 sendDue();
             });

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Batches the renewals and polls of one engine into one task, and thereby into one call to each Redis node. A call
  * costs a node several times as much as a request within it.
  *
- * <p>Each lease and each waiter keeps its own timer, and has its own {@link Participant}. When a timer fires, its owner
+ * <p>Each lease and each waiter keeps its own timer, and has its own {@link BatchableTask}. When a timer fires, its owner
  * starts a batch, which also includes the renewals and polls that are nearly due. They are then due together the next
  * time. This class only moves work earlier, sets no timer, and changes nothing if there is only one lease or waiter.
  * Safety does not depend on it, because each lease still has its own requests and acknowledgements.
@@ -35,7 +35,7 @@ final class RequestBatcher {
      * be less than a third of the period. Otherwise, if a node misses an early renewal, its last acknowledgement would
      * still look recent at the first retry, and the retry would skip it.
      */
-    private static final int MAX_EARLINESS_DIVISOR = 4;
+    private static final int PERIOD_TO_MAX_EARLY_RUN_RATIO = 4;
 
     /**
      * The placeholder period of a poll, which has no fixed period. It is also the key of the group whose tasks may join
@@ -52,7 +52,7 @@ final class RequestBatcher {
      */
     private final Map<Long, PeriodGroup> groupsByPeriod = new HashMap<>();
 
-    private LongConsumer onBatchJoined = _ -> {};
+    private LongConsumer onTaskJoinedBatch = _ -> {};
     private long scheduleCounter;
 
     RequestBatcher(Environment environment, Serial tasks) {
@@ -65,8 +65,8 @@ final class RequestBatcher {
      * Sets a test hook that is called whenever a renewal or a poll joins a batch that another one started. It receives
      * the renewal's period in nanoseconds, or the value 0 if it is a poll.
      */
-    void onBatchJoined(LongConsumer observer) {
-        onBatchJoined = observer;
+    void onTaskJoinedBatch(LongConsumer observer) {
+        onTaskJoinedBatch = observer;
     }
 
     /**
@@ -74,8 +74,8 @@ final class RequestBatcher {
      *
      * @param work renews or polls, and then schedules the task again
      */
-    Participant newParticipant(Consumer<Batch> work) {
-        return new Participant(work);
+    BatchableTask newBatchableTask(Consumer<Batch> work) {
+        return new BatchableTask(work);
     }
 
     /** Creates a batch for the caller alone, which no other renewal or poll joins. */
@@ -91,13 +91,13 @@ final class RequestBatcher {
          */
         final Tick startedAt;
 
-        private final Map<Long, Integer> participantCountByPeriod = new HashMap<>();
+        private final Map<Long, Integer> taskCountByPeriod = new HashMap<>();
         private double sharedRandom = -1;
 
-        private Batch(Tick startedAt, List<Participant> participants) {
+        private Batch(Tick startedAt, List<BatchableTask> participants) {
             this.startedAt = startedAt;
             participants.forEach(
-                    participant -> participantCountByPeriod.merge(participant.periodNanos, 1, Integer::sum));
+                    batchableTask -> taskCountByPeriod.merge(batchableTask.periodNanos, 1, Integer::sum));
         }
 
         /**
@@ -113,20 +113,20 @@ final class RequestBatcher {
     }
 
     /** The recurring renewal of one lease, or the recurring poll of one waiter, which may run early to join a batch. */
-    final class Participant {
+    final class BatchableTask {
         private final Consumer<Batch> work;
         private @Nullable PeriodGroup periodGroup;
         private long periodNanos = ANY_PERIOD;
 
         /** Whether this task's last batch contained no other task with the same period. */
-        private boolean wasAlone;
+        private boolean wasOnlyTaskWithItsPeriodInLastBatch;
 
         // The sort keys within a group. They change only while the task is in no group.
-        private long eligibleAtNanos;
+        private long earliestRunAtNanos;
         private long dueAtNanos;
         private long scheduleOrder;
 
-        private Participant(Consumer<Batch> work) {
+        private BatchableTask(Consumer<Batch> work) {
             this.work = work;
         }
 
@@ -135,7 +135,7 @@ final class RequestBatcher {
          * is due.
          */
         void schedulePoll(Tick last, long after) {
-            schedule(ANY_PERIOD, last, after, after / MAX_EARLINESS_DIVISOR);
+            schedule(ANY_PERIOD, last, after, after / PERIOD_TO_MAX_EARLY_RUN_RATIO);
         }
 
         /**
@@ -151,9 +151,9 @@ final class RequestBatcher {
          */
         void scheduleRenewal(Tick last, long intervalNanos, long ahead) {
             periodNanos = intervalNanos;
-            long maxEarlyNanos = intervalNanos / MAX_EARLINESS_DIVISOR;
+            long maxEarlyNanos = intervalNanos / PERIOD_TO_MAX_EARLY_RUN_RATIO;
             schedule(
-                    wasAlone ? ANY_PERIOD : intervalNanos,
+                    wasOnlyTaskWithItsPeriodInLastBatch ? ANY_PERIOD : intervalNanos,
                     last,
                     intervalNanos,
                     Math.clamp(maxEarlyNanos - ahead, 0, maxEarlyNanos));
@@ -162,10 +162,10 @@ final class RequestBatcher {
         private void schedule(long key, Tick last, long after, long early) {
             cancel();
             dueAtNanos = last.mostSince(timeOrigin) + after;
-            eligibleAtNanos = dueAtNanos - early;
+            earliestRunAtNanos = dueAtNanos - early;
             scheduleOrder = scheduleCounter++;
             PeriodGroup in = groupsByPeriod.computeIfAbsent(key, PeriodGroup::new);
-            in.notYetEligible.add(this);
+            in.tooEarlyToRun.add(this);
             periodGroup = in;
         }
 
@@ -177,11 +177,11 @@ final class RequestBatcher {
                 return;
             }
             periodGroup = null;
-            if (!in.notYetEligible.remove(this)) {
-                in.eligible.remove(this);
+            if (!in.tooEarlyToRun.remove(this)) {
+                in.readyToRun.remove(this);
             }
-            if (in.notYetEligible.isEmpty() && in.eligible.isEmpty()) {
-                groupsByPeriod.remove(in.key);
+            if (in.tooEarlyToRun.isEmpty() && in.readyToRun.isEmpty()) {
+                groupsByPeriod.remove(in.batchPeriodNanos);
             }
         }
 
@@ -191,26 +191,26 @@ final class RequestBatcher {
          */
         void runBatch(Tick now) {
             cancel();
-            List<Participant> participants = new ArrayList<>();
+            List<BatchableTask> participants = new ArrayList<>();
             participants.add(this);
             if (periodNanos != ANY_PERIOD) {
-                addEligibleParticipants(participants, periodNanos, now);
+                addNearlyDueTasks(participants, periodNanos, now);
             }
-            addEligibleParticipants(participants, ANY_PERIOD, now);
+            addNearlyDueTasks(participants, ANY_PERIOD, now);
             Batch round = new Batch(now, participants);
             runInBatch(round);
-            for (Participant other : participants.subList(1, participants.size())) {
+            for (BatchableTask other : participants.subList(1, participants.size())) {
                 if (other.periodGroup
                         != null) { // A lease lost earlier in this batch may have cancelled this task.
                     other.cancel();
-                    onBatchJoined.accept(other.periodNanos);
+                    onTaskJoinedBatch.accept(other.periodNanos);
                     other.runInBatch(round);
                 }
             }
         }
 
         private void runInBatch(Batch round) {
-            wasAlone = round.participantCountByPeriod.getOrDefault(periodNanos, 0) == 1;
+            wasOnlyTaskWithItsPeriodInLastBatch = round.taskCountByPeriod.getOrDefault(periodNanos, 0) == 1;
             work.accept(round);
         }
     }
@@ -219,16 +219,16 @@ final class RequestBatcher {
      * Fills the batch with tasks that may already run, beginning with those that are due soonest. Tasks that are due
      * together thus stay in one batch, and none runs earlier than necessary.
      */
-    private void addEligibleParticipants(List<Participant> participants, long key, Tick now) {
+    private void addNearlyDueTasks(List<BatchableTask> participants, long key, Tick now) {
         PeriodGroup periodGroup = groupsByPeriod.get(key);
         if (periodGroup == null) {
             return;
         }
         long time = now.mostSince(timeOrigin);
-        while (!periodGroup.notYetEligible.isEmpty() && periodGroup.notYetEligible.first().eligibleAtNanos <= time) {
-            periodGroup.eligible.add(periodGroup.notYetEligible.removeFirst());
+        while (!periodGroup.tooEarlyToRun.isEmpty() && periodGroup.tooEarlyToRun.first().earliestRunAtNanos <= time) {
+            periodGroup.readyToRun.add(periodGroup.tooEarlyToRun.removeFirst());
         }
-        for (var each = periodGroup.eligible.iterator(); each.hasNext() && participants.size() < MAX_BATCH_SIZE; ) {
+        for (var each = periodGroup.readyToRun.iterator(); each.hasNext() && participants.size() < MAX_BATCH_SIZE; ) {
             participants.add(each.next());
         }
     }
@@ -238,19 +238,19 @@ final class RequestBatcher {
      * enough to their due time to run, and those that are not.
      */
     private static final class PeriodGroup {
-        private static final Comparator<Participant> BY_ELIGIBLE_TIME = Comparator.<Participant>comparingLong(
-                        participant -> participant.eligibleAtNanos)
-                .thenComparingLong(participant -> participant.scheduleOrder);
-        private static final Comparator<Participant> BY_DUE_TIME = Comparator.<Participant>comparingLong(
-                        participant -> participant.dueAtNanos)
-                .thenComparingLong(participant -> participant.scheduleOrder);
+        private static final Comparator<BatchableTask> BY_EARLIEST_RUN_TIME = Comparator.<BatchableTask>comparingLong(
+                        batchableTask -> batchableTask.earliestRunAtNanos)
+                .thenComparingLong(batchableTask -> batchableTask.scheduleOrder);
+        private static final Comparator<BatchableTask> BY_DUE_TIME = Comparator.<BatchableTask>comparingLong(
+                        batchableTask -> batchableTask.dueAtNanos)
+                .thenComparingLong(batchableTask -> batchableTask.scheduleOrder);
 
-        private final long key;
-        private final NavigableSet<Participant> notYetEligible = new TreeSet<>(BY_ELIGIBLE_TIME);
-        private final NavigableSet<Participant> eligible = new TreeSet<>(BY_DUE_TIME);
+        private final long batchPeriodNanos;
+        private final NavigableSet<BatchableTask> tooEarlyToRun = new TreeSet<>(BY_EARLIEST_RUN_TIME);
+        private final NavigableSet<BatchableTask> readyToRun = new TreeSet<>(BY_DUE_TIME);
 
         PeriodGroup(long key) {
-            this.key = key;
+            this.batchPeriodNanos = key;
         }
     }
 }

@@ -95,8 +95,8 @@ public final class Roster implements AutoCloseable {
         private final Runnable onStored;
         private final Map<String, Long> entries = new TreeMap<>();
         private int pendingReplies = engine.nodeCount();
-        private int listedCount;
-        private int storedOnlyCount;
+        private int nodesThatReturnedEntriesCount;
+        private int quarantinedNodesThatStoredCount;
         private boolean isDecided;
 
         QuorumRead(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
@@ -111,15 +111,15 @@ public final class Roster implements AutoCloseable {
             pendingReplies--;
             if (reply instanceof Reply.Listed listed) {
                 listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
-                listedCount++;
+                nodesThatReturnedEntriesCount++;
             } else if (reply.equals(Reply.NoVote.STORED)) {
-                storedOnlyCount++;
+                quarantinedNodesThatStoredCount++;
             }
-            if (listedCount >= engine.quorum) {
+            if (nodesThatReturnedEntriesCount >= engine.quorum) {
                 decide(() -> onRead.accept(Optional.of(entries)));
-            } else if (listedCount + pendingReplies < engine.quorum && listedCount + storedOnlyCount >= engine.quorum) {
+            } else if (nodesThatReturnedEntriesCount + pendingReplies < engine.quorum && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount >= engine.quorum) {
                 decide(onStored);
-            } else if (listedCount + storedOnlyCount + pendingReplies < engine.quorum) {
+            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount + pendingReplies < engine.quorum) {
                 decide(() -> onRead.accept(Optional.empty()));
             }
         }

@@ -46,7 +46,7 @@ class SafetyRules {
     }
 
     /** The lease is held while the acknowledgements of this many nodes are valid. */
-    int acknowledgementsToHold(int nodes) {
+    int acknowledgementsNeededToHoldLease(int nodes) {
         return quorum(nodes);
     }
 
@@ -63,7 +63,7 @@ class SafetyRules {
      * previous vote is still valid, because until then the node cannot have granted the lock to anyone else. Nor can it
      * do so later: it grants nothing in quarantine, and afterwards it has the stored renewal.
      */
-    boolean mayExtendVote(long remainingOnNode) {
+    boolean mayQuarantinedNodeExtendVote(long remainingOnNode) {
         return remainingOnNode > 0;
     }
 
@@ -78,7 +78,7 @@ class SafetyRules {
      * Returns the nanoseconds until the validity granted to the application expires. A lease is not released before
      * then, unless its application has stopped. The slowest clock decides, because the application may use any of them.
      */
-    long remainingGrantNanos(Tick promisedUntil, Tick now) {
+    long remainingGrantedValidityNanos(Tick promisedUntil, Tick now) {
         return -now.leastSince(promisedUntil);
     }
 
@@ -94,7 +94,7 @@ class SafetyRules {
      * When a process announces its exit, its leases expire early. But a lease must not expire before the end of the
      * validity that it has already granted to the application.
      */
-    Tick earliestAnnouncedExpiry(Tick processEnd, GrantedValidity grantedValidity) {
+    Tick earliestExpiryForProcessExit(Tick processEnd, GrantedValidity grantedValidity) {
         return processEnd.max(grantedValidity.validUntil());
     }
 
@@ -102,7 +102,7 @@ class SafetyRules {
      * Returns the nanoseconds until a lease expires early for the process's announced exit. Earlier acknowledgements do
      * not count beyond that time, because a later renewal has written a shorter lease to the nodes.
      */
-    long nanosUntilAnnouncedExpiry(Tick expiry, Tick now) {
+    long nanosUntilExpiryForProcessExit(Tick expiry, Tick now) {
         return -now.mostSince(expiry);
     }
 
@@ -131,7 +131,7 @@ class SafetyRules {
     }
 
     /** Every change of the record restarts the timing of its lease, from when the reply with that change arrives. */
-    Observation observe(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
+    Observation updateObservation(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
         return earlier != null && earlier.record().equals(record) ? earlier : new Observation(record, receivedAt);
     }
 
@@ -164,7 +164,7 @@ class SafetyRules {
      * also not have been rolled back: the generation is the one last seen, and the greatest fencing token has not
      * decreased.
      */
-    boolean mayReadmit(@Nullable RememberedGeneration remembered, Reply.Forgotten node) {
+    boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
         return !node.generation().isEmpty()
                 && node.durable()
                 && (remembered == null
@@ -176,7 +176,7 @@ class SafetyRules {
      * How many other nodes must report their greatest fencing token before a node that lost its data may vote again.
      * The number ensures that at least one of them knows each committed token.
      */
-    int floorReadsNeeded(int nodes) {
+    int nodeReadsNeededForTokenFloor(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
 
@@ -184,7 +184,7 @@ class SafetyRules {
      * The other nodes' greatest fencing tokens may be read only after the quarantine. Until then, an acquisition from
      * before the data loss may still complete and commit a greater token.
      */
-    boolean mayReadFloor(boolean quarantineOver) {
+    boolean mayReadTokenFloor(boolean quarantineOver) {
         return quarantineOver;
     }
 
@@ -200,7 +200,7 @@ class SafetyRules {
      * quarantine. It must not be greater, or the next quarantine could end before the clocks have caught up with the
      * tokens.
      */
-    long clockLeadMicros(long watchedFor, long maxLeaseNanos) {
+    long tokenFloorLeadOverWallClockMicros(long watchedFor, long maxLeaseNanos) {
         return Math.max(0, maxLeaseNanos - watchedFor) / 1000;
     }
 
@@ -208,7 +208,7 @@ class SafetyRules {
      * Whether a node's quarantine may end although too few other nodes have reported their greatest fencing token.
      * Mutual exclusion still holds, but the order of fencing tokens then depends on wall clocks.
      */
-    boolean mayAdmitByClock() {
+    boolean mayEndQuarantineWithWallClockTokenFloor() {
         return true;
     }
 
@@ -235,7 +235,7 @@ class SafetyRules {
      * Backdates an acknowledgement before it is saved, so that it ends no later than the lease's early expiry for the
      * process's exit. That expiry is not saved itself, so the next process would otherwise hold the lease too long.
      */
-    Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
+    Acknowledgement backdateAcknowledgementToExpiry(Acknowledgement real, Tick expiry) {
         return new Acknowledgement(
                 real.sentAt().min(expiry.plus(-real.validityNanos())), real.validityNanos(), real.voter());
     }
@@ -275,7 +275,7 @@ class SafetyRules {
      * How many voting servers must list a new server as a member before it replaces the old one. Every quorum that
      * includes the old server then also includes a server that knows of the replacement.
      */
-    int votersNeededToReplace(int nodes) {
+    int votersNeededToReplaceServer(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
 
@@ -300,7 +300,7 @@ class SafetyRules {
      * changed. It does unless a cluster was added. That cluster may have used other servers until now, so the
      * quarantine must restart.
      */
-    boolean keepsAgreement(List<String> asked, List<String> clusters) {
+    boolean isBootstrapAgreementStillValid(List<String> asked, List<String> clusters) {
         return asked.containsAll(clusters);
     }
 
@@ -326,7 +326,7 @@ class SafetyRules {
      * node index. Epochs restart when most nodes lose their data, so the smaller epoch may in fact be the newer one. A
      * voter that began to vote under an older version of Holdfast is exempt if it lists no member there.
      */
-    boolean isUnconfirmed(Member server, Member recorded, Member voter) {
+    boolean isMembershipUnconfirmed(Member server, Member recorded, Member voter) {
         return recorded.turn() < server.turn()
                 && !(recorded.equals(Member.UNRECORDED) && voter.equals(Member.UNRECORDED));
     }
@@ -354,5 +354,5 @@ class SafetyRules {
      * The generation and the greatest fencing token that this process last saw on a node. A data loss ends the
      * generation.
      */
-    record RememberedGeneration(String generation, long greatestToken) {}
+    record LastSeenDataGeneration(String generation, long greatestToken) {}
 }

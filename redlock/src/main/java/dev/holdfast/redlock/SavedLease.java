@@ -23,23 +23,23 @@ import org.jspecify.annotations.Nullable;
  * @param requestedLeaseNanos the lease duration that the next request would have used
  * @param acknowledgedLeaseNanos the lease duration that a quorum has acknowledged
  * @param acknowledgements the last acknowledgement of each node, in node order
- * @param keptUntil present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
+ * @param keepForEndsAt present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
  *     the lock
  */
 record SavedLease(
         String nodeSetFingerprint,
         String lockName,
         int slot,
-        boolean permanent,
+        boolean isLockPermanent,
         String attemptId,
         long token,
         long lastSequenceNumber,
         long requestedLeaseNanos,
         long acknowledgedLeaseNanos,
         Tick heldSince,
-        GrantedValidity promises,
+        GrantedValidity grantedValidity,
         List<@Nullable Acknowledgement> acknowledgements,
-        Optional<Tick> keptUntil,
+        Optional<Tick> keepForEndsAt,
         String note) {
 
     byte[] toBytes() {
@@ -48,15 +48,15 @@ record SavedLease(
             out.writeUTF(nodeSetFingerprint);
             out.writeUTF(lockName);
             out.writeByte(slot);
-            out.writeBoolean(permanent);
+            out.writeBoolean(isLockPermanent);
             out.writeUTF(attemptId);
             out.writeLong(token);
             out.writeLong(lastSequenceNumber);
             out.writeLong(requestedLeaseNanos);
             out.writeLong(acknowledgedLeaseNanos);
             write(out, heldSince);
-            write(out, promises.validUntil());
-            out.writeBoolean(promises.isExtendable());
+            write(out, grantedValidity.validUntil());
+            out.writeBoolean(grantedValidity.isExtendable());
             out.writeByte(acknowledgements.size());
             for (Acknowledgement each : acknowledgements) {
                 out.writeBoolean(each != null);
@@ -64,9 +64,9 @@ record SavedLease(
                     write(out, each);
                 }
             }
-            out.writeBoolean(keptUntil.isPresent());
-            if (keptUntil.isPresent()) {
-                write(out, keptUntil.get());
+            out.writeBoolean(keepForEndsAt.isPresent());
+            if (keepForEndsAt.isPresent()) {
+                write(out, keepForEndsAt.get());
             }
             out.writeUTF(note);
         } catch (IOException e) {
@@ -155,7 +155,7 @@ record SavedLease(
      * Whether all acknowledgements and any {@code keepFor} have expired, so that no process needs this state any more.
      */
     boolean isExpired(Tick now) {
-        return keptUntil.map(until -> now.leastSince(until) >= 0).orElse(true)
+        return keepForEndsAt.map(until -> now.leastSince(until) >= 0).orElse(true)
                 && acknowledgements.stream()
                         .allMatch(each -> each == null || now.leastSince(each.sentAt()) >= each.validityNanos());
     }

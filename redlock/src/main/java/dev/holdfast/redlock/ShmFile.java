@@ -42,7 +42,7 @@ final class ShmFile implements LeaseFile.Storage, Closeable {
      * How long a write is expected to take. The header accepts a ctime up to this much later, so a longer allowance
      * would let an old copy be written back unnoticed.
      */
-    private static final long WRITE_ALLOWANCE_MICROS = 1000;
+    private static final long EXPECTED_WRITE_DURATION_MICROS = 1000;
 
     private final Path path;
     private final int size;
@@ -223,10 +223,10 @@ final class ShmFile implements LeaseFile.Storage, Closeable {
      * file is consistent whenever this process dies.
      */
     private void write(int at, int length, long hashBefore) throws IOException {
-        long maxCtimeMicros = writeHeader(WRITE_ALLOWANCE_MICROS, hashBefore);
+        long maxCtimeMicros = writeHeader(EXPECTED_WRITE_DURATION_MICROS, hashBefore);
         file.seek(BLOCK_BYTES + at);
         file.write(content.array(), at, length);
-        for (long time = 2 * WRITE_ALLOWANCE_MICROS; wallMicros() > maxCtimeMicros; time *= 2) {
+        for (long time = 2 * EXPECTED_WRITE_DURATION_MICROS; wallMicros() > maxCtimeMicros; time *= 2) {
             maxCtimeMicros = writeHeader(time, contentHash);
         }
     }

@@ -36,8 +36,8 @@ public final class Sights {
 
     private final SafetyRules rules;
     private final List<Sight> probeResults;
-    private final List<Optional<Voter>> countedVoters;
-    private final String signature;
+    private final List<Optional<Voter>> acceptedVotersByNode;
+    private final String serversFingerprint;
 
     /**
      * Evaluates one probe result for each node.
@@ -52,21 +52,21 @@ public final class Sights {
         this.rules = rules;
         this.probeResults = List.copyOf(sights);
         List<String> generations = resultsWithResponse().map(Sight::generation).toList();
-        this.signature = generations.size() < sights.size() ? "" : String.join(",", generations);
-        this.countedVoters = nodeIndexes()
-                .mapToObj(place -> voter(place).filter(voter -> !isReplaced(voter) && !isUnconfirmed(voter)))
+        this.serversFingerprint = generations.size() < sights.size() ? "" : String.join(",", generations);
+        this.acceptedVotersByNode = nodeIndexes()
+                .mapToObj(place -> voter(place).filter(voter -> !isReplaced(voter) && !isMembershipUnconfirmed(voter)))
                 .toList();
     }
 
     /** Returns a human-readable reason why the server at this node index has no vote; empty if it votes. */
     public String objection(int place) {
         return switch (probeResultAt(place).status()) {
-            case Reply.Admitted _ when countedVoter(place).isPresent() -> "";
+            case Reply.Admitted _ when acceptedVoter(place).isPresent() -> "";
             case Reply.Admitted _ -> failureCause(place).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
             case Reply.Forgotten _ when isInUseByAnotherServer(place) -> IN_USE_REASON;
-            case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its data";
+            case Reply.Forgotten _ when hasEnoughVotersToReplaceServer() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
-            when signature().isEmpty() -> "too few other Redis nodes vote, so this one waits until all of them answer";
+            when serversFingerprint().isEmpty() -> "too few other Redis nodes vote, so this one waits until all of them answer";
             case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
             case Reply.NoVote(var reason) -> reason;
             case Reply.Unreachable(var reason) -> reason;
@@ -120,16 +120,16 @@ public final class Sights {
      * so that the set must start anew, and some server does not list this one. No process adds it to the lists of such
      * new servers, because none can know whether they would have accepted a different server.
      */
-    private boolean isUnconfirmed(Voter server) {
+    private boolean isMembershipUnconfirmed(Voter server) {
         int place = server.place();
-        boolean mustBootstrap = !signature.isEmpty()
-                && otherVoters(server).count() + 1 < rules.votersNeededToReplace(probeResults.size());
+        boolean mustBootstrap = !serversFingerprint.isEmpty()
+                && otherVoters(server).count() + 1 < rules.votersNeededToReplaceServer(probeResults.size());
         return (mustBootstrap
                         && !resultsWithResponse()
                                 .allMatch(
                                         sight -> sight.members().memberAt(place).equals(server.member())))
                 || otherVoters(server)
-                        .anyMatch(other -> rules.isUnconfirmed(
+                        .anyMatch(other -> rules.isMembershipUnconfirmed(
                                         server.member(), other.members().memberAt(place), other.member())
                                 && !isReplaced(other));
     }
@@ -138,42 +138,42 @@ public final class Sights {
      * Returns the server at this node index if it has left quarantine, but its votes do not count because the other
      * servers' member lists disagree.
      */
-    Optional<Voter> disputedVoter(int place) {
-        return voter(place).filter(_ -> countedVoter(place).isEmpty());
+    Optional<Voter> voterWithDisputedMembership(int place) {
+        return voter(place).filter(_ -> acceptedVoter(place).isEmpty());
     }
 
     /**
      * Whether enough voting servers list this server as a member. Any server that does not list it has then only missed
      * the update.
      */
-    boolean isConfirmed(Voter server) {
+    boolean isMembershipConfirmed(Voter server) {
         long records = otherVoters(server)
                 .filter(other -> other.members().memberAt(server.place()).equals(server.member()) && !isReplaced(other))
                 .count();
-        return records >= rules.votersNeededToReplace(probeResults.size()) && !isReplaced(server);
+        return records >= rules.votersNeededToReplaceServer(probeResults.size()) && !isReplaced(server);
     }
 
     /**
      * Whether it is certain that this server is no member: it has been replaced, or all nodes have responded and too
      * few of them list it.
      */
-    boolean isRefuted(Voter server) {
-        return isReplaced(server) || (!signature.isEmpty() && !isConfirmed(server));
+    boolean isMembershipRejected(Voter server) {
+        return isReplaced(server) || (!serversFingerprint.isEmpty() && !isMembershipConfirmed(server));
     }
 
     /** Returns the server at this node index if its votes count. */
-    Optional<Voter> countedVoter(int place) {
-        return countedVoters.get(place);
+    Optional<Voter> acceptedVoter(int place) {
+        return acceptedVotersByNode.get(place);
     }
 
     /**
      * Whether enough servers vote for a new server to join as a replacement. Otherwise the whole node set must start
      * anew, with a longer quarantine.
      */
-    boolean haveEnoughVoters() {
+    boolean hasEnoughVotersToReplaceServer() {
         long voters =
-                nodeIndexes().filter(place -> countedVoter(place).isPresent()).count();
-        return voters >= rules.votersNeededToReplace(probeResults.size());
+                nodeIndexes().filter(place -> acceptedVoter(place).isPresent()).count();
+        return voters >= rules.votersNeededToReplaceServer(probeResults.size());
     }
 
     /** Whether some process has recently used a different server for this node index. */
@@ -202,35 +202,35 @@ public final class Sights {
      * For each node index, the newest member recorded by a server whose votes count. A new server copies these into its
      * own member list when its quarantine ends.
      */
-    Members membersToInherit() {
-        return countedVoters.stream()
+    Members membersForNewServerToInherit() {
+        return acceptedVotersByNode.stream()
                 .flatMap(Optional::stream)
                 .map(Voter::members)
                 .reduce(Members.unrecorded(probeResults.size()), Members::merge);
     }
 
     /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */
-    List<String> reachedGenerations() {
+    List<String> generationsOfReachedServers() {
         return nodeIndexes()
                 .mapToObj(place ->
                         probeResultAt(place).status() instanceof Reply.Forgotten loss && !isInUseByAnotherServer(place)
                                 ? loss.nonce()
-                                : countedVoter(place)
+                                : acceptedVoter(place)
                                         .map(voter -> voter.member().generation())
                                         .orElse(Look.NOBODY))
                 .toList();
     }
 
     /** The generations of all servers, joined by commas; empty if one did not respond. */
-    String signature() {
-        return signature;
+    String serversFingerprint() {
+        return serversFingerprint;
     }
 
     /** Whether all servers responded, and each records exactly these servers as the members. */
-    boolean areUnanimous() {
+    boolean doAllServersAgreeOnMembers() {
         Members latest = latestMembers();
         List<String> recorded = latest.places().stream().map(Member::generation).toList();
-        return recorded.equals(reachedGenerations())
+        return recorded.equals(generationsOfReachedServers())
                 && probeResults.stream().allMatch(sight -> sight.members().equals(latest));
     }
 }

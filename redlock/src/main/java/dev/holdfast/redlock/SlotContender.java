@@ -53,8 +53,8 @@ final class SlotContender {
     /** Caps the exponent of the randomized backoff after consecutive split votes. */
     private static final int MAX_BACKOFF_EXPONENT = 5;
 
-    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isUncertainRefusal}. */
-    private static final int MAX_UNCERTAIN_REFUSAL_RETRIES = 5;
+    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isPossiblySpuriousRefusal}. */
+    private static final int MAX_SPURIOUS_REFUSAL_RETRIES = 5;
 
     /** The delay before the first retry of an uncertain refusal, without jitter. It doubles with each retry. */
     private static final long INITIAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
@@ -80,14 +80,14 @@ final class SlotContender {
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only engine tasks write the fields below.
-    private final WaitPolicy policy;
+    private final WaitPolicy waitPolicy;
 
     /** Whether the contender waits without a timeout. Its attempts are then throttled during congestion. */
-    private final boolean isStandby;
+    private final boolean waitsWithoutTimeout;
 
-    private final long arrivalWallMicros;
+    private final long queueArrivalWallMicros;
     private final QueuedWaiter queuedWaiter;
-    private RecordWatch watch;
+    private RecordWatch recordWatch;
     private State state = State.NEW;
 
     /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
@@ -111,16 +111,16 @@ final class SlotContender {
     private boolean isInInitialBackoff;
 
     private int consecutiveSplitVotes;
-    private int uncertainRefusalRetries;
+    private int spuriousRefusalRetryCount;
 
     /**
      * Whether an attempt was refused because of another holder, or a holder was seen. Used only for the hand-over
      * metric.
      */
-    private boolean sawHolder;
+    private boolean sawAnotherHolder;
 
     /** When the lock became available after its last holder, which is where the hand-over metric starts. */
-    private @Nullable Tick freeSince;
+    private @Nullable Tick lockFreeSince;
 
     private enum State {
         NEW,
@@ -160,16 +160,16 @@ final class SlotContender {
         this.listener = listener;
         this.callbacks = callbacks;
         this.listenerEvents = listenerEvents;
-        this.policy = WaitPolicy.of(waitMode, engine.environment, timing, startedAt);
-        this.isStandby = waitMode instanceof WaitMode.Forever;
+        this.waitPolicy = WaitPolicy.of(waitMode, engine.environment, timing, startedAt);
+        this.waitsWithoutTimeout = waitMode instanceof WaitMode.Forever;
         this.timeoutNanos = waitMode.timeoutNanos();
-        this.arrivalWallMicros = engine.environment.wallMicros();
+        this.queueArrivalWallMicros = engine.environment.wallMicros();
         String waiterId = switch (waitMode) {
             case WaitMode.NoWait _ -> "";
-            case WaitMode.Timed _, WaitMode.Forever _ -> claimRegistry.newWaiterId(arrivalWallMicros);
-            case WaitMode.WhileVanished _ -> claimRegistry.newLastWaiterId();
+            case WaitMode.Timed _, WaitMode.Forever _ -> claimRegistry.newWaiterId(queueArrivalWallMicros);
+            case WaitMode.WhileVanished _ -> claimRegistry.newWaiterIdAtEndOfQueue();
         };
-        this.watch = new RecordWatch(engine.rules, engine.nodeCount());
+        this.recordWatch = new RecordWatch(engine.rules, engine.nodeCount());
         this.startedAt = startedAt;
         this.backoffStartedAt = startedAt;
         this.queuedWaiter =
@@ -185,8 +185,8 @@ final class SlotContender {
     /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
     void setPriority(Standing standing, int preference, boolean isRequestingLock) {
         engine.run(() -> {
-            if (timeoutNanos > 0 && policy.usesPriority()) {
-                long place = standing.queuePosition(arrivalWallMicros, preference);
+            if (timeoutNanos > 0 && waitPolicy.usesPriority()) {
+                long place = standing.queuePosition(queueArrivalWallMicros, preference);
                 queuedWaiter.changePosition(
                         isRequestingLock
                                 ? claimRegistry.newRequestingWaiterId(place)
@@ -237,7 +237,7 @@ final class SlotContender {
             finish(new Acquisition.Cancelled());
             return;
         }
-        watch = contenderContext.cachedWatchOrDefault(slotName, watch);
+        recordWatch = contenderContext.cachedWatchOrDefault(slotName, recordWatch);
         if (timeoutNanos > 0 && timeoutNanos < Long.MAX_VALUE) {
             timeoutTimer = engine.schedule(timeoutNanos, this::onTimeout);
         }
@@ -246,7 +246,7 @@ final class SlotContender {
             backoffNanos = initialBackoff;
             isInInitialBackoff = true;
             waitOrGiveUp();
-        } else if (queuedWaiter.yieldsToOthers()) {
+        } else if (queuedWaiter.yieldsToHigherPriorityWaiters()) {
             waitOrGiveUp(); // Polls the queue first, so that waiters with a higher priority go first.
             engine.schedule(timing.operationTimeout(), this::attemptIfNoQuorumResponded);
         } else {
@@ -260,7 +260,7 @@ final class SlotContender {
      */
     private void attemptIfNoQuorumResponded() {
         if (state == State.WAITING
-                && watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
+                && recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
             submitAttempt();
         }
     }
@@ -270,8 +270,8 @@ final class SlotContender {
         acquirableSince = null;
         isInInitialBackoff = false;
         cancelNextAction();
-        Runnable submit = () -> contenderContext.attemptLimiter.submit(queuedWaiter.isJoined(), this::startAttempt);
-        if (isStandby) {
+        Runnable submit = () -> contenderContext.attemptLimiter.submit(queuedWaiter.isInRedisQueue(), this::startAttempt);
+        if (waitsWithoutTimeout) {
             contenderContext.standbyAttemptThrottle.submit(submit);
         } else {
             submit.run();
@@ -288,8 +288,8 @@ final class SlotContender {
             return false;
         }
         Claim claim = new Claim(engine, claimRegistry, lock, slot, timing);
-        String waiter = queuedWaiter.isJoined() ? queuedWaiter.waiterId() : "";
-        new Attempt(contenderContext, claim, watch, startedAt, waiter, this::onAcquired, this::onRefused).start();
+        String waiter = queuedWaiter.isInRedisQueue() ? queuedWaiter.waiterId() : "";
+        new Attempt(contenderContext, claim, recordWatch, startedAt, waiter, this::onAcquired, this::onRefused).start();
         return true;
     }
 
@@ -305,8 +305,8 @@ final class SlotContender {
             engine.schedule(NANOSECONDS.convert(lock.lockDelay()), () -> onLockDelayElapsed(acquired));
             return;
         }
-        if (!dirty && freeSince != null) {
-            long took = engine.now().mostSince(freeSince);
+        if (!dirty && lockFreeSince != null) {
+            long took = engine.now().mostSince(lockFreeSince);
             engine.runAfterTask(() -> contenderContext.observer.handedOver(lock.name(), took));
         }
         deliverLease(acquired);
@@ -344,7 +344,7 @@ final class SlotContender {
         lastRefusal = refusal;
         // An attempt can fail although the lock looks free, for example if the quorum was too slow. Back off in that
         // case, or the next attempt would follow at once.
-        boolean looksFree = watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
+        boolean looksFree = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
         if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && looksFree)) {
             startBackoff(roundTripNanos);
         } else {
@@ -353,7 +353,7 @@ final class SlotContender {
         if (refusal instanceof Acquisition.HeldByAnother) {
             recordHolderSeen();
         }
-        if (policy.isFinalRefusal(refusal, watch)) {
+        if (waitPolicy.isFinalRefusal(refusal, recordWatch)) {
             finish(refusal);
             return;
         }
@@ -365,7 +365,7 @@ final class SlotContender {
     private void waitOrGiveUp() {
         Tick now = engine.now();
         if (timeoutNanos == Long.MAX_VALUE) {
-            policy.computeTimeoutNanos(lastRefusal, watch, queuedWaiter.waiterId(), now)
+            waitPolicy.computeTimeoutNanos(lastRefusal, recordWatch, queuedWaiter.waiterId(), now)
                     .ifPresent(nanos -> setTimeout(now, nanos));
         }
         if (now.mostSince(startedAt) >= timeoutNanos) {
@@ -373,9 +373,9 @@ final class SlotContender {
             return;
         }
         state = State.WAITING;
-        RecordWatch shared = queuedWaiter.enter(watch, startedAt);
-        if (policy.usesSharedWatch()) {
-            watch = shared;
+        RecordWatch shared = queuedWaiter.enterLocalQueue(recordWatch, startedAt);
+        if (waitPolicy.usesSharedRecordWatch()) {
+            recordWatch = shared;
         }
         evaluateNextAttempt();
     }
@@ -397,17 +397,17 @@ final class SlotContender {
         }
         cancelNextAction();
         Tick now = engine.now();
-        long until = watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now);
-        if (until > 0 && policy.shouldStopWhileUnavailable(watch)) {
-            retryOrGiveUp(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
+        long until = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now);
+        if (until > 0 && waitPolicy.shouldStopWhileUnavailable(recordWatch)) {
+            retryOrGiveUp(Attempt.determineRefusal(engine, recordWatch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
-        if (until == 0 && policy.shouldStopWhenAvailable(watch)) {
+        if (until == 0 && waitPolicy.shouldStopWhenAvailable(recordWatch)) {
             finish(lastRefusal);
             return;
         }
-        if (!queuedWaiter.isJoined()) {
+        if (!queuedWaiter.isInRedisQueue()) {
             return; // Only in the local queue so far. Its first poll of Redis triggers the next evaluation.
         }
         if (until > 0) {
@@ -420,7 +420,7 @@ final class SlotContender {
             }
             return;
         }
-        if (queuedWaiter.isPollingOnly() && !watch.isReservedFor(queuedWaiter.waiterId())) {
+        if (queuedWaiter.isPollingOnly() && !recordWatch.isReservedFor(queuedWaiter.waiterId())) {
             acquirableSince = null;
             return; // The observation may be stale. The waiter polls again when it resubscribes.
         }
@@ -429,11 +429,11 @@ final class SlotContender {
         }
         Tick since = acquirableSince == null ? now : acquirableSince;
         acquirableSince = since;
-        long queueDelayNanos = (watch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
+        long queueDelayNanos = (recordWatch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
                 - now.leastSince(since);
         long remainingBackoffNanos = backoffNanos - now.leastSince(backoffStartedAt);
-        if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawHolder && freeSince == null) {
-            freeSince = now;
+        if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawAnotherHolder && lockFreeSince == null) {
+            lockFreeSince = now;
         }
         long delay = Math.max(
                 Math.max(queueDelayNanos, remainingBackoffNanos), queuedWaiter.nanosUntilPreferredWaitersRejoin(now));
@@ -445,8 +445,8 @@ final class SlotContender {
     }
 
     private void recordHolderSeen() {
-        sawHolder = true;
-        freeSince = null;
+        sawAnotherHolder = true;
+        lockFreeSince = null;
     }
 
     /**
@@ -461,9 +461,9 @@ final class SlotContender {
     }
 
     private void onObserved(int node, Reply.Observed observed) {
-        claimRegistry.releaseLeftover(node, lock, slot, observed.record());
-        watch.recordObservation(node, observed.record(), observed.number(), engine.now());
-        Optional<Holder> current = watch.holder(startedAt);
+        claimRegistry.releaseIfOwnStaleRecord(node, lock, slot, observed.record());
+        recordWatch.recordObservation(node, observed.record(), observed.number(), engine.now());
+        Optional<Holder> current = recordWatch.holder(startedAt);
         if (!current.equals(holder) && state != State.FINISHED && state != State.ACQUIRED) {
             holder = current;
             callListener(() -> listener.onHolder(current));
@@ -478,11 +478,11 @@ final class SlotContender {
     private void onTimeout() {
         if (state == State.WAITING) {
             Tick now = engine.now();
-            Duration until = Duration.ofNanos(watch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
+            Duration until = Duration.ofNanos(recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
             retryOrGiveUp(
                     until.equals(WaitMode.FOREVER)
                             ? lastRefusal
-                            : Attempt.refusal(engine, watch, startedAt, until).orElse(lastRefusal));
+                            : Attempt.determineRefusal(engine, recordWatch, startedAt, until).orElse(lastRefusal));
         }
     }
 
@@ -492,14 +492,14 @@ final class SlotContender {
      * would do it.
      */
     private void retryOrGiveUp(Acquisition refusal) {
-        if (uncertainRefusalRetries < MAX_UNCERTAIN_REFUSAL_RETRIES
-                && policy.retriesUncertainRefusals()
-                && isUncertainRefusal(refusal)) {
+        if (spuriousRefusalRetryCount < MAX_SPURIOUS_REFUSAL_RETRIES
+                && waitPolicy.retriesSpuriousRefusals()
+                && isPossiblySpuriousRefusal(refusal)) {
             state = State.ATTEMPTING;
             cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
             nextActionTimer = engine.schedule(
-                    (long) (jitter * (INITIAL_RETRY_DELAY_NANOS << uncertainRefusalRetries++)), this::submitAttempt);
+                    (long) (jitter * (INITIAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)), this::submitAttempt);
         } else {
             finish(refusal);
         }
@@ -509,11 +509,11 @@ final class SlotContender {
      * Whether the refusal may be caused by failed attempts instead of a real holder. With one node down, two contenders
      * can split the votes. After an outage, even a quorum can still show a failed attempt.
      */
-    private boolean isUncertainRefusal(Acquisition refusal) {
+    private boolean isPossiblySpuriousRefusal(Acquisition refusal) {
         return switch (refusal) {
             case Acquisition.Contended _ -> engine.countRecentlyFailedNodes() > 0;
             case Acquisition.HeldByAnother _ ->
-                engine.nodeCount() - engine.countRecentlyFailedNodes() < engine.quorum && !watch.sawRenewal(startedAt);
+                engine.nodeCount() - engine.countRecentlyFailedNodes() < engine.quorum && !recordWatch.sawRenewal(startedAt);
             default -> false;
         };
     }
@@ -543,7 +543,7 @@ final class SlotContender {
             contenderContext.removeCloseHandler(onEngineClosed);
             // A contender that never started must not replace cached observations with its empty watch.
             if (hasStarted) {
-                contenderContext.cacheWatch(slotName, watch);
+                contenderContext.cacheWatch(slotName, recordWatch);
             }
         }
         if (delayed != null) {

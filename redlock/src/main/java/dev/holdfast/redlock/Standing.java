@@ -49,7 +49,7 @@ public enum Standing {
      * The unit of queue position offsets, about a year. A waiter with an offset of one step is queued as if it had
      * arrived this much later.
      */
-    private static final long POSITION_STEP_MICROS = 1_000_000_000_000_000L / 32;
+    private static final long QUEUE_OFFSET_STEP_MICROS = 1_000_000_000_000_000L / 32;
 
     /**
      * How long a waiter leaves a free lock to the waiters ahead, for each step of its queue position offset. One
@@ -63,30 +63,30 @@ public enum Standing {
      * never change, because other versions of Holdfast derive a waiter's priority from its queue position. They assume
      * that a priority's range begins 16 steps before this offset.
      */
-    private final double offsetSteps;
+    private final double queueOffsetInSteps;
 
     /**
      * How many steps further back each preference rank moves a waiter in the queue. It is small enough that the last
      * rank still comes before the next priority.
      */
-    private final double stepsPerPreference;
+    private final double queueOffsetStepsPerPreferenceRank;
 
-    Standing(double steps, double stepsPerPreference) {
-        this.offsetSteps = steps;
-        this.stepsPerPreference = stepsPerPreference;
+    Standing(double steps, double queueOffsetStepsPerPreferenceRank) {
+        this.queueOffsetInSteps = steps;
+        this.queueOffsetStepsPerPreferenceRank = queueOffsetStepsPerPreferenceRank;
     }
 
     /** Returns the queue position of a waiter that arrived at this wall time, in microseconds. */
     long queuePosition(long arrivedAt, int preference) {
-        return arrivedAt + (long) (totalOffsetSteps(preference) * POSITION_STEP_MICROS);
+        return arrivedAt + (long) (totalQueueOffsetSteps(preference) * QUEUE_OFFSET_STEP_MICROS);
     }
 
     /** Returns a queue position that is behind all waiters with a higher priority, and ahead of all others. */
-    long boundaryPosition(long wallMicros) {
+    long queuePositionBehindHigherPriorities(long wallMicros) {
         long ahead = switch (this) {
-            case DEGRADED -> 4 * POSITION_STEP_MICROS;
-            case IDLE -> POSITION_STEP_MICROS + POSITION_STEP_MICROS / 32;
-            case WORKS, STARTING, FAILING, LEAVING -> 16 * POSITION_STEP_MICROS;
+            case DEGRADED -> 4 * QUEUE_OFFSET_STEP_MICROS;
+            case IDLE -> QUEUE_OFFSET_STEP_MICROS + QUEUE_OFFSET_STEP_MICROS / 32;
+            case WORKS, STARTING, FAILING, LEAVING -> 16 * QUEUE_OFFSET_STEP_MICROS;
         };
         return queuePosition(wallMicros, 0) - ahead;
     }
@@ -96,15 +96,15 @@ public enum Standing {
      * microseconds.
      */
     public static boolean couldWork(long place, long wallMicros) {
-        return place < FAILING.boundaryPosition(wallMicros);
+        return place < FAILING.queuePositionBehindHigherPriorities(wallMicros);
     }
 
     /** Returns the nanoseconds for which a waiter leaves a free lock to the waiters ahead of it, which may be gone. */
-    long headStartNanos(int preference) {
-        return (long) (totalOffsetSteps(preference) * HEAD_START_PER_STEP_NANOS);
+    long headStartForOthersNanos(int preference) {
+        return (long) (totalQueueOffsetSteps(preference) * HEAD_START_PER_STEP_NANOS);
     }
 
-    private double totalOffsetSteps(int preference) {
-        return offsetSteps + stepsPerPreference * Math.clamp(preference, 0, LAST_PREFERENCE);
+    private double totalQueueOffsetSteps(int preference) {
+        return queueOffsetInSteps + queueOffsetStepsPerPreferenceRank * Math.clamp(preference, 0, LAST_PREFERENCE);
     }
 }

@@ -35,10 +35,10 @@ sealed interface WaitPolicy {
      * Whether a waiting contender uses the observations of the lock that this process's waiters share, instead of its
      * own.
      */
-    boolean usesSharedWatch();
+    boolean usesSharedRecordWatch();
 
     /** Whether the contender retries after its timeout if the refusal may be due only to others' failed attempts. */
-    boolean retriesUncertainRefusals();
+    boolean retriesSpuriousRefusals();
 
     /** Whether this refusal of an attempt is the contender's result, without any wait or retry. */
     boolean isFinalRefusal(Acquisition refusal, RecordWatch watch);
@@ -65,12 +65,12 @@ sealed interface WaitPolicy {
         }
 
         @Override
-        public boolean usesSharedWatch() {
+        public boolean usesSharedRecordWatch() {
             return true;
         }
 
         @Override
-        public boolean retriesUncertainRefusals() {
+        public boolean retriesSpuriousRefusals() {
             return true;
         }
 
@@ -121,12 +121,12 @@ sealed interface WaitPolicy {
 
         /** Returns false, because a try-lock must notice every sign of a live holder since its own first attempt. */
         @Override
-        public boolean usesSharedWatch() {
+        public boolean usesSharedRecordWatch() {
             return false;
         }
 
         @Override
-        public boolean retriesUncertainRefusals() {
+        public boolean retriesSpuriousRefusals() {
             return true;
         }
 
@@ -192,13 +192,13 @@ sealed interface WaitPolicy {
 
         /** Returns false, because a retry could acquire a lock that a live holder has just released. */
         @Override
-        public boolean retriesUncertainRefusals() {
+        public boolean retriesSpuriousRefusals() {
             return false;
         }
 
         @Override
         public boolean isFinalRefusal(Acquisition refusal, RecordWatch watch) {
-            return super.isFinalRefusal(refusal, watch) || isHolderUnexpiredAtFirstSight(watch);
+            return super.isFinalRefusal(refusal, watch) || isLeaseUnexpiredOnFirstObservation(watch);
         }
 
         /**
@@ -212,7 +212,7 @@ sealed interface WaitPolicy {
 
         @Override
         public boolean shouldStopWhileUnavailable(RecordWatch watch) {
-            return isHolderUnexpiredAtFirstSight(watch) || super.shouldStopWhileUnavailable(watch);
+            return isLeaseUnexpiredOnFirstObservation(watch) || super.shouldStopWhileUnavailable(watch);
         }
 
         /**
@@ -233,7 +233,7 @@ sealed interface WaitPolicy {
          * Whether the holder's lease is unexpired by the wall clock. Only the first observation of a holder counts,
          * because a local clock that is behind would later make a crashed holder's lease look unexpired.
          */
-        private boolean isHolderUnexpiredAtFirstSight(RecordWatch watch) {
+        private boolean isLeaseUnexpiredOnFirstObservation(RecordWatch watch) {
             return firstHolderAttemptId.isEmpty()
                     && watch.isLeaseUnexpiredByWallClock(startedAt, environment.wallMicros());
         }

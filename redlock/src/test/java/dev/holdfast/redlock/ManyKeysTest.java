@@ -99,7 +99,7 @@ class ManyKeysTest {
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
         acquireAsync(nodes.client("holder", LEASE), lock, Duration.ZERO);
-        List<Redlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_AT_FRONT);
+        List<Redlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE);
         int idle = requestsIn(LEASE);
         queueUp(clients, lock, Contender.FOREVER);
         nodes.advance(LEASE);
@@ -117,6 +117,6 @@ class ManyKeysTest {
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
         clients.forEach(client ->
-                IntStream.range(0, LocalWaitQueue.MAX_WAITERS_AT_FRONT).forEach(_ -> acquireAsync(client, lock, wait)));
+                IntStream.range(0, LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE).forEach(_ -> acquireAsync(client, lock, wait)));
     }
 }

@@ -24,7 +24,7 @@ class ReleasedLeasesTest {
                         SavedLease::attemptId,
                         lease ->
                                 Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
-                        SavedLease::permanent)
+                        SavedLease::isLockPermanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798421465881811L, attempt("8"), 30L, true),
                         tuple("reports", 1798421468891587L, attempt("l"), 30L, true),
@@ -42,7 +42,7 @@ class ReleasedLeasesTest {
                         SavedLease::attemptId,
                         lease ->
                                 Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
-                        SavedLease::permanent)
+                        SavedLease::isLockPermanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798665421011838L, attemptOfFormat3("7"), 30L, true),
                         tuple("reports", 1798665421022641L, attemptOfFormat3("8"), 30L, true),
@@ -62,7 +62,7 @@ class ReleasedLeasesTest {
                         SavedLease::attemptId,
                         lease ->
                                 Duration.ofNanos(lease.acknowledgedLeaseNanos()).toSeconds(),
-                        SavedLease::permanent)
+                        SavedLease::isLockPermanent)
                 .containsExactlyInAnyOrder(
                         tuple("workers", 1798797422215867L, attemptOfFormat4("8"), 30L, true),
                         tuple("reports", 1798797422177587L, attemptOfFormat4("7"), 30L, true),

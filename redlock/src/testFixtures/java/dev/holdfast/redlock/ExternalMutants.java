@@ -18,7 +18,7 @@ final class ExternalMutants {
         return List.of(
                 ofClient("enough voters record a new server", s -> new SimRules(s) {
                     @Override
-                    int votersNeededToReplace(int nodes) {
+                    int votersNeededToReplaceServer(int nodes) {
                         return 1;
                     }
                 }),
@@ -37,7 +37,7 @@ final class ExternalMutants {
                         .after(AddressMisconfiguration.LISTS_DIFFER),
                 ofClient("a cluster that is added must agree for the whole quarantine", s -> new SimRules(s) {
                     @Override
-                    boolean keepsAgreement(List<String> asked, List<String> clusters) {
+                    boolean isBootstrapAgreementStillValid(List<String> asked, List<String> clusters) {
                         return true;
                     }
                 }),
@@ -56,7 +56,7 @@ final class ExternalMutants {
                         .after(AddressMisconfiguration.ONE_DIFFERS),
                 ofClient("a server that another voter does not record does not count", s -> new SimRules(s) {
                     @Override
-                    boolean isUnconfirmed(Member server, Member recorded, Member voter) {
+                    boolean isMembershipUnconfirmed(Member server, Member recorded, Member voter) {
                         return false;
                     }
                 }),

@@ -2,7 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.SafetyRules.Observation;
-import dev.holdfast.redlock.SafetyRules.RememberedGeneration;
+import dev.holdfast.redlock.SafetyRules.LastSeenDataGeneration;
 import dev.holdfast.redlock.Settings.FaultFocus;
 import java.util.ArrayList;
 import java.util.List;
@@ -98,7 +98,7 @@ record Mutant(
         }));
         all.add(ofClient("a lease is held by a quorum", s -> new SimRules(s) {
             @Override
-            int acknowledgementsToHold(int nodes) {
+            int acknowledgementsNeededToHoldLease(int nodes) {
                 return 1;
             }
         }));
@@ -113,13 +113,13 @@ record Mutant(
     private static void addValidityMutants(List<Mutant> all) {
         all.add(ofClient("a hand-over waits for the last promise", s -> new SimRules(s) {
             @Override
-            long remainingGrantNanos(Tick promisedUntil, Tick now) {
+            long remainingGrantedValidityNanos(Tick promisedUntil, Tick now) {
                 return 0;
             }
         }));
         all.add(ofClient("a promise runs out by the slowest clock", s -> new SimRules(s) {
             @Override
-            long remainingGrantNanos(Tick promisedUntil, Tick now) {
+            long remainingGrantedValidityNanos(Tick promisedUntil, Tick now) {
                 return -now.mostSince(promisedUntil);
             }
         }));
@@ -134,19 +134,19 @@ record Mutant(
     private static void addRestartMutants(List<Mutant> all) {
         all.add(ofClient("an announced expiry outlasts a restart", s -> new SimRules(s) {
             @Override
-            Acknowledgement backdateToExpiry(Acknowledgement real, Tick expiry) {
+            Acknowledgement backdateAcknowledgementToExpiry(Acknowledgement real, Tick expiry) {
                 return real;
             }
         }));
         all.add(ofClient("an announced expiry comes after the last promise", s -> new SimRules(s) {
             @Override
-            Tick earliestAnnouncedExpiry(Tick processEnd, GrantedValidity grantedValidity) {
+            Tick earliestExpiryForProcessExit(Tick processEnd, GrantedValidity grantedValidity) {
                 return processEnd;
             }
         }));
         all.add(ofClient("no acknowledgement counts after an announced expiry", s -> new SimRules(s) {
             @Override
-            long nanosUntilAnnouncedExpiry(Tick expiry, Tick now) {
+            long nanosUntilExpiryForProcessExit(Tick expiry, Tick now) {
                 return Long.MAX_VALUE;
             }
         }));
@@ -215,7 +215,7 @@ record Mutant(
         }));
         all.add(ofClient("every renewal restarts the watch", s -> new SimRules(s) {
             @Override
-            Observation observe(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
+            Observation updateObservation(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
                 boolean same = earlier != null && earlier.record().attempt().equals(record.attempt());
                 return new Observation(record, same && earlier != null ? earlier.unchangedSince() : receivedAt);
             }
@@ -289,7 +289,7 @@ record Mutant(
                 "a volatile node is not readmitted at once",
                 s -> new SimRules(s) {
                     @Override
-                    boolean mayReadmit(@Nullable RememberedGeneration remembered, Reply.Forgotten node) {
+                    boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
                         return !node.generation().isEmpty();
                     }
                 },
@@ -308,7 +308,7 @@ record Mutant(
                 "a node that was rolled back is not readmitted",
                 s -> new SimRules(s) {
                     @Override
-                    boolean mayReadmit(@Nullable RememberedGeneration remembered, Reply.Forgotten node) {
+                    boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
                         return !node.generation().isEmpty() && node.durable();
                     }
                 },
@@ -320,13 +320,13 @@ record Mutant(
                 }));
         all.add(ofClient("the floor is read after the quarantine", s -> new SimRules(s) {
             @Override
-            boolean mayReadFloor(boolean quarantineOver) {
+            boolean mayReadTokenFloor(boolean quarantineOver) {
                 return true;
             }
         }));
         all.add(ofClient("enough nodes are read for the floor", s -> new SimRules(s) {
             @Override
-            int floorReadsNeeded(int nodes) {
+            int nodeReadsNeededForTokenFloor(int nodes) {
                 return 0;
             }
         }));
@@ -338,7 +338,7 @@ record Mutant(
         }));
         all.add(ofClient("nodes are admitted by the clock when too few can be read", s -> new SimRules(s) {
             @Override
-            boolean mayAdmitByClock() {
+            boolean mayEndQuarantineWithWallClockTokenFloor() {
                 return false;
             }
         }));

@@ -14,7 +14,7 @@ final class QuarantineMutants {
         return List.of(
                 ofClient("a node in quarantine creates no vote", s -> new SimRules(s) {
                     @Override
-                    boolean mayExtendVote(long remainingOnNode) {
+                    boolean mayQuarantinedNodeExtendVote(long remainingOnNode) {
                         return true;
                     }
                 }),
@@ -32,14 +32,14 @@ final class QuarantineMutants {
                 }),
                 ofClient("the floor leads by the skipped quarantine", s -> new SimRules(s) {
                     @Override
-                    long clockLeadMicros(long watchedFor, long longestLease) {
+                    long tokenFloorLeadOverWallClockMicros(long watchedFor, long longestLease) {
                         return 0;
                     }
                 }),
                 ofClient("the floor leads by no more", s -> new SimRules(s) {
                     @Override
-                    long clockLeadMicros(long watchedFor, long longestLease) {
-                        return 2 * super.clockLeadMicros(watchedFor, longestLease);
+                    long tokenFloorLeadOverWallClockMicros(long watchedFor, long longestLease) {
+                        return 2 * super.tokenFloorLeadOverWallClockMicros(watchedFor, longestLease);
                     }
                 }));
     }

@@ -94,7 +94,7 @@ final class SimHost {
                 simulation.clientRules,
                 simulation.clusters.clusters(this));
         RequestBatcher rounds = engine.contenderContext().engine.batcher;
-        rounds.onBatchJoined(
+        rounds.onTaskJoinedBatch(
                 period -> simulation.statistics.add(period > 0 ? Count.SHARED_RENEWALS : Count.SHARED_POLLS));
         if (simulation.settings.resumesLeases) {
             engine.keepIn(directory.open(), "set");

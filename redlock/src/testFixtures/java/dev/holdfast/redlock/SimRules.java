@@ -19,7 +19,7 @@ class SimRules extends SafetyRules {
     }
 
     @Override
-    boolean mayAdmitByClock() {
+    boolean mayEndQuarantineWithWallClockTokenFloor() {
         return admitsByClock;
     }
 }

@@ -156,7 +156,7 @@ final class TargetedSchedules {
         acquire(1, X, 5);
         loseData(0);
         now += 2 * LEASE;
-        if (rules.floorReadsNeeded(3) <= 1) { // Node 1 does not answer now.
+        if (rules.nodeReadsNeededForTokenFloor(3) <= 1) { // Node 1 does not answer now.
             admit(0, rules.tokenFloor(greatestToken(2), 0, 0));
         }
         release(1, X);
@@ -170,7 +170,7 @@ final class TargetedSchedules {
         now += LEASE / 4;
         acquire(1, X, 5);
         now += 2 * LEASE;
-        admit(0, rules.tokenFloor(rules.mayReadFloor(false) ? early : greatestToken(1, 2), 0, 0));
+        admit(0, rules.tokenFloor(rules.mayReadTokenFloor(false) ? early : greatestToken(1, 2), 0, 0));
         release(1, X);
         return tokenOfY(0, 2, 1);
     }
@@ -276,11 +276,11 @@ final class TargetedSchedules {
     private @Nullable String rolledBack() {
         NodeState snapshot = nodes[0].snapshot();
         acquire(0, X, 5);
-        var remembered = new SafetyRules.RememberedGeneration("first", nodes[0].greatestToken());
+        var remembered = new SafetyRules.LastSeenDataGeneration("first", nodes[0].greatestToken());
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
         if (sendRequest(0, new Request.Status("n")) instanceof Reply.Forgotten loss
-                && rules.mayReadmit(remembered, loss)) {
+                && rules.maySkipQuarantine(remembered, loss)) {
             sendRequest(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
         }
         return acquire(0, Y, 6) > 0 ? I7.describeViolation("a live lease was forgotten") : null;
