@@ -14,22 +14,22 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public boolean isHandingOver() {
-        return !isCurrent() || !term.lease.isPromising();
+        return !isCurrentTerm() || !term.lease.isPromising();
     }
 
     @Override
     public String worker() {
-        return term.worker();
+        return term.workerId();
     }
 
     @Override
     public void assign(String worker) {
-        term.assign(worker);
+        term.assignWorker(worker);
     }
 
     @Override
     public Duration promise() {
-        return isCurrent() ? term.lease.promise(Term.MAX_GRANTED_VALIDITY) : Duration.ZERO;
+        return isCurrentTerm() ? term.lease.promise(Term.MAX_GRANTED_VALIDITY) : Duration.ZERO;
     }
 
     @Override
@@ -44,7 +44,7 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public Duration prolong() {
-        if (term.endReason().isPresent() && state.mayProlong(term)) {
+        if (term.endReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
             Duration left = term.remainingHandOverTime(state.handOverTimeout, state.redlock.now());
             term.lease.prolong(left.compareTo(Term.MAX_GRANTED_VALIDITY) < 0 ? left : Term.MAX_GRANTED_VALIDITY);
         }
@@ -85,7 +85,7 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
         });
     }
 
-    private boolean isCurrent() {
+    private boolean isCurrentTerm() {
         return state.phase().term() == term;
     }
 }

@@ -239,7 +239,7 @@ public final class Election implements AutoCloseable {
      * @return whether this process led under that token; completes when the lock is released
      */
     public CompletableFuture<Boolean> resign(long fencingToken, Optional<Duration> standDown) {
-        return submitForResult(() -> state.resign(fencingToken, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
+        return callOnEventLoop(() -> state.resign(fencingToken, standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF)));
     }
 
     /**
@@ -252,7 +252,7 @@ public final class Election implements AutoCloseable {
      */
     public CompletableFuture<Boolean> handOver(Optional<Duration> standDown) {
         Duration duration = standDown.orElse(ElectionCandidacy.DEFAULT_BACKOFF);
-        return submitForResult(() -> CompletableFuture.completedFuture(state.handOver(Reason.RESIGNED, "", duration)));
+        return callOnEventLoop(() -> CompletableFuture.completedFuture(state.handOver(Reason.RESIGNED, "", duration)));
     }
 
     /**
@@ -346,7 +346,7 @@ public final class Election implements AutoCloseable {
      * Runs a call on the election's event loop, and returns its result. The result is false if the election is not
      * running, or if an observer throws.
      */
-    private CompletableFuture<Boolean> submitForResult(Supplier<CompletableFuture<Boolean>> input) {
+    private CompletableFuture<Boolean> callOnEventLoop(Supplier<CompletableFuture<Boolean>> input) {
         CompletableFuture<Boolean> response = new CompletableFuture<>();
         driver.submit(() -> {
             try {
@@ -428,8 +428,8 @@ public final class Election implements AutoCloseable {
      * Sets a check for extending the validity during a shard's hand-over. {@link ActiveTerm#prolong} extends it only
      * while the check passes.
      */
-    void setProlongGuard(Predicate<Lease> guard) {
-        state.setProlongGuard(guard);
+    void setValidityExtensionGuard(Predicate<Lease> guard) {
+        state.setValidityExtensionGuard(guard);
     }
 
     /**

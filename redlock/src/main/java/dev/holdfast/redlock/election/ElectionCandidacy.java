@@ -23,7 +23,7 @@ final class ElectionCandidacy {
     private volatile Standing priority = Standing.WORKS;
     private boolean isRequestingLock;
     private int preferenceRank;
-    private Duration backoff = Duration.ZERO;
+    private Duration campaignBackoff = Duration.ZERO;
     private Tick backoffStartedAt;
 
     /** Whether this process will not try to acquire the lock for longer than {@link #DEFAULT_BACKOFF} from now. */
@@ -65,7 +65,7 @@ final class ElectionCandidacy {
      * backoff has ended.
      */
     void startBackoff(Duration duration) {
-        backoff = duration;
+        campaignBackoff = duration;
         backoffStartedAt = redlock.now();
     }
 
@@ -75,7 +75,7 @@ final class ElectionCandidacy {
      */
     void startCampaign(Contender contender) {
         campaigningContender = contender;
-        Duration left = backoff.minusNanos(redlock.now().leastSince(backoffStartedAt));
+        Duration left = campaignBackoff.minusNanos(redlock.now().leastSince(backoffStartedAt));
         isInLongBackoff = left.compareTo(DEFAULT_BACKOFF) > 0;
         applyPriority();
         contender.start(left);

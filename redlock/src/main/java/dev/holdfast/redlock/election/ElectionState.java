@@ -59,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>The election releases no lease before its granted validity has expired, unless the application has stopped.
- *       Only {@link #releaseNow} bypasses that wait, and even {@link #abort} honors it.
+ *       Only {@link #releaseNow} bypasses that wait, and even {@link #cleanUpOnEventLoopExit} honors it.
  *   <li>Listeners are notified before the release, because their completion or timeout is the input that sends it.
  *   <li>A term that has ended is never resumed after a restart, because its lease stops being saved before the
  *       listeners are notified.
@@ -90,7 +90,7 @@ class ElectionState {
 
     /**
      * The backoff before campaigning for a shard again, after this pod acquired it but was not allowed to use it. See
-     * {@link ShardMembership#tryAdmitLease}.
+     * {@link ShardMembership#tryAcceptAcquiredShard}.
      */
     private static final Duration REJECTED_LEASE_BACKOFF = Duration.ofMillis(250);
 
@@ -99,7 +99,7 @@ class ElectionState {
      * rollout the successor has just started, alongside other starting pods. If an old pod took the shard instead, the
      * shard would have to move again.
      */
-    private static final Duration SHARD_RESERVATION_DURATION = Duration.ofMillis(800);
+    private static final Duration SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
 
     /** How often a hand-over that is waiting for an unresponsive worker checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
@@ -114,10 +114,10 @@ class ElectionState {
     private volatile Optional<CompletableFuture<Boolean>> resumeResult = Optional.empty();
 
     /** Completes when a hand-over may release the lease. See {@link Election#stop(CompletionStage)}. */
-    private volatile CompletionStage<?> releaseGate = CompletableFuture.completedFuture(null);
+    private volatile CompletionStage<?> releaseAllowedFuture = CompletableFuture.completedFuture(null);
 
     private volatile Predicate<Lease> termStartGuard = _ -> true;
-    private volatile Predicate<Lease> prolongGuard = _ -> true;
+    private volatile Predicate<Lease> validityExtensionGuard = _ -> true;
     volatile Duration handOverTimeout = Term.DEFAULT_HAND_OVER_TIMEOUT;
 
     /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPod}. */
@@ -127,7 +127,7 @@ class ElectionState {
     private volatile int shardCount;
 
     /** The fencing token of the last term in which the supervised application has confirmed a graceful stop. */
-    private volatile long confirmedStopToken;
+    private volatile long gracefullyStoppedTermToken;
 
     // Only the event loop writes these fields. The exception is the phase, which a resumed term sets before the loop
     // runs its first task.
@@ -174,7 +174,7 @@ class ElectionState {
     }
 
     void confirmStop(long token) {
-        confirmedStopToken = token;
+        gracefullyStoppedTermToken = token;
     }
 
     boolean isStopping() {
@@ -207,10 +207,10 @@ class ElectionState {
         }
         return isStopping
                 ? new Leadership.Stopping()
-                : quorumTracker.nonLeaderState(redlock.nodeStatus(), holder(currentPhase));
+                : quorumTracker.nonLeaderState(redlock.nodeStatus(), observedHolder(currentPhase));
     }
 
-    private static Optional<Holder> holder(ElectionPhase phase) {
+    private static Optional<Holder> observedHolder(ElectionPhase phase) {
         return Optional.ofNullable(phase.contender()).flatMap(Contender::holder);
     }
 
@@ -222,13 +222,13 @@ class ElectionState {
         termStartGuard = guard;
     }
 
-    void setProlongGuard(Predicate<Lease> guard) {
-        prolongGuard = guard;
+    void setValidityExtensionGuard(Predicate<Lease> guard) {
+        validityExtensionGuard = guard;
     }
 
     /** Whether a hand-over of this term may extend the validity of a worker that is still stopping, and wait for it. */
-    boolean mayProlong(Term term) {
-        return term.mayBeProlonged() && !isStopping && !isSupervised && mayCampaign() && prolongGuard.test(term.lease);
+    boolean mayExtendValidityInHandOver(Term term) {
+        return term.mayExtendValidityInHandOver() && !isStopping && !isSupervised && mayCampaign() && validityExtensionGuard.test(term.lease);
     }
 
     void setShardCount(int count) {
@@ -236,7 +236,7 @@ class ElectionState {
     }
 
     void releaseOnlyAfter(CompletionStage<?> applicationEnded) {
-        releaseGate = applicationEnded;
+        releaseAllowedFuture = applicationEnded;
     }
 
     /**
@@ -311,7 +311,7 @@ class ElectionState {
         }
         isSuspended = suspended;
         if (phase.contender() != null || phase instanceof Releasing) {
-            Optional<Holder> holder = holder(phase);
+            Optional<Holder> holder = observedHolder(phase);
             restartCampaign();
             emit(new ElectionEvent.HolderChanged(holder));
         }
@@ -320,7 +320,7 @@ class ElectionState {
     void setSupervised(boolean supervised) {
         isSupervised = supervised;
         if (phase.contender() != null) {
-            emit(new ElectionEvent.HolderChanged(holder(phase)));
+            emit(new ElectionEvent.HolderChanged(observedHolder(phase)));
         }
     }
 
@@ -345,7 +345,7 @@ class ElectionState {
         isCampaignEnabled = false;
         Term term = phase.term();
         if (term != null) {
-            term.lease.reserveAtLeast(SHARD_RESERVATION_DURATION);
+            term.lease.reserveAtLeast(SUCCESSOR_RESERVATION_DURATION);
             handOver(reason, successor, Duration.ZERO);
         }
         restartCampaign();
@@ -407,19 +407,19 @@ class ElectionState {
         Term term = phase.term();
         String successor = standbyPod;
         if (term != null && term.successor().isEmpty() && !successor.isEmpty()) {
-            term.lease.reserveAtLeast(SHARD_RESERVATION_DURATION);
+            term.lease.reserveAtLeast(SUCCESSOR_RESERVATION_DURATION);
             term.nameSuccessor(successor);
         }
     }
 
     void stop() {
         handOver(Reason.STOPPED, "", Duration.ZERO);
-        stopUnlessHolding();
+        stopUnlessLeadingOrReleasing();
     }
 
     void releaseNowAndStop() {
         releaseNow(Reason.STOPPED, Duration.ZERO);
-        stopUnlessHolding();
+        stopUnlessLeadingOrReleasing();
     }
 
     /**
@@ -427,7 +427,7 @@ class ElectionState {
      * the lease, which the engine would otherwise renew forever. The application may not know that the term is over, so
      * the release waits until the granted validity has expired.
      */
-    void abort() {
+    void cleanUpOnEventLoopExit() {
         ElectionPhase last = phase;
         isStopping = true;
         enterNonLeaderPhase();
@@ -498,7 +498,7 @@ class ElectionState {
 
     private void beginHandOver(Term term, Reason reason) {
         enterPhase(new HandingOver(term));
-        term.lease.stopPromising().thenCompose(_ -> releaseGate).thenRun(() -> driver.submit(() -> awaitWorker(term)));
+        term.lease.stopPromising().thenCompose(_ -> releaseAllowedFuture).thenRun(() -> driver.submit(() -> awaitWorker(term)));
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
     }
 
@@ -512,7 +512,7 @@ class ElectionState {
         if (phase.term() != term) {
             return; // The term was lost or released in the meantime.
         }
-        if (!term.worker().isEmpty() && mayProlong(term)) {
+        if (!term.workerId().isEmpty() && mayExtendValidityInHandOver(term)) {
             Tick now = redlock.now();
             Duration wait = Collections.min(List.of(
                     term.remainingWorkerReservation(now),
@@ -564,9 +564,9 @@ class ElectionState {
 
     void onListenersFinished(Term term) {
         boolean mayStillWork =
-                (isSupervised || wasSupervisedAtTermEnd) && confirmedStopToken != term.lease.fencingToken();
+                (isSupervised || wasSupervisedAtTermEnd) && gracefullyStoppedTermToken != term.lease.fencingToken();
         submitWhenDoneOrTimedOut(
-                term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.departure()),
+                term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.releaseKind()),
                 () -> onReleaseFinished(term));
     }
 
@@ -585,7 +585,7 @@ class ElectionState {
         }
     }
 
-    private void stopUnlessHolding() {
+    private void stopUnlessLeadingOrReleasing() {
         if (phase.term() == null && !(phase instanceof Releasing)) {
             enterNonLeaderPhase();
         }
@@ -652,7 +652,7 @@ class ElectionState {
         @Override
         public void onRefusal(Acquisition refusal) {
             if (refusal instanceof Acquisition.NoQuorum none) {
-                driver.submit(() -> quorumTracker.onRefusal(none).ifPresent(ElectionState.this::emit));
+                driver.submit(() -> quorumTracker.onAcquireFailedWithoutQuorum(none).ifPresent(ElectionState.this::emit));
             }
         }
 

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ElectionThread implements ElectionDriver {
 
-    private final BlockingQueue<Runnable> inputs = new LinkedBlockingQueue<>();
+    private final BlockingQueue<Runnable> taskQueue = new LinkedBlockingQueue<>();
     private volatile @Nullable Thread thread;
-    private volatile boolean hasEnded;
+    private volatile boolean hasEventLoopExited;
 
     @Override
     public synchronized void start(ElectionState state) {
@@ -32,20 +32,20 @@ final class ElectionThread implements ElectionDriver {
             state.resumeResult().ifPresent(CompletableFuture::join);
             state.continueResumedTerm();
             while (!state.isStopped()) {
-                inputs.take().run();
+                taskQueue.take().run();
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } finally {
-            hasEnded = true;
-            state.abort();
-            inputs.forEach(Runnable::run); // Drain the queue, because callers are waiting for the results.
+            hasEventLoopExited = true;
+            state.cleanUpOnEventLoopExit();
+            taskQueue.forEach(Runnable::run); // Drain the queue, because callers are waiting for the results.
         }
     }
 
     @Override
     public void submit(Runnable input) {
-        inputs.add(input);
+        taskQueue.add(input);
     }
 
     @Override
@@ -55,7 +55,7 @@ final class ElectionThread implements ElectionDriver {
 
     @Override
     public boolean isRunning() {
-        return thread != null && !hasEnded;
+        return thread != null && !hasEventLoopExited;
     }
 
     @Override

@@ -50,7 +50,7 @@ final class QuorumState {
      * the quorum's status was still unknown. At startup no Redis node counts as available yet, so it takes a failed
      * attempt to prove that the quorum is really missing.
      */
-    Optional<ElectionEvent> onRefusal(Acquisition.NoQuorum refusal) {
+    Optional<ElectionEvent> onAcquireFailedWithoutQuorum(Acquisition.NoQuorum refusal) {
         return status == Status.UNKNOWN ? markQuorumLost(refusal) : Optional.empty();
     }
 

@@ -19,14 +19,14 @@ import java.util.function.BinaryOperator;
  * @param awaitedShardMask a bit mask of the shards that the pod is contending for
  * @param gracePeriodMillis how long the entry stays in Redis after the pod's membership has timed out. The pod's
  *     application may still be working then, so the entry keeps pods with a different shard count from joining
- * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock,
+ * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_ROUND_ROBIN_OFFSET} if the pod has only this lock,
  *     or runs an older version
  * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}; false for older versions
- * @param kubernetesNode a hash that identifies the pod's Kubernetes node
+ * @param kubernetesNodeHash a hash that identifies the pod's Kubernetes node
  */
 record RosterEntry(
         String pod,
-        String kubernetesNode,
+        String kubernetesNodeHash,
         long joinedAtMicros,
         long sequence,
         int shardCount,
@@ -36,7 +36,7 @@ record RosterEntry(
         long gracePeriodMillis,
         int roundRobinOffset,
         boolean isFailing) {
-    static final int NO_OFFSET = -1;
+    static final int NO_ROUND_ROBIN_OFFSET = -1;
 
     private static final String FAILING_FLAG = "failing";
 
@@ -74,7 +74,7 @@ record RosterEntry(
                     Long.parseUnsignedLong(words[6], 16),
                     Long.parseUnsignedLong(words[7], 16),
                     Long.parseLong(words[8]),
-                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_OFFSET,
+                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_ROUND_ROBIN_OFFSET,
                     words.length > 10 && words[10].equals(FAILING_FLAG)));
         } catch (IllegalArgumentException _) {
             return Optional.empty();
@@ -98,7 +98,7 @@ record RosterEntry(
     private RosterEntry asTimedOut() {
         return new RosterEntry(
                 pod,
-                kubernetesNode,
+                kubernetesNodeHash,
                 joinedAtMicros,
                 sequence,
                 shardCount,
@@ -113,7 +113,7 @@ record RosterEntry(
     RosterEntry asGone(int newCount) {
         return new RosterEntry(
                 pod,
-                kubernetesNode,
+                kubernetesNodeHash,
                 joinedAtMicros,
                 sequence + 1,
                 newCount,
@@ -128,7 +128,7 @@ record RosterEntry(
     RosterEntry withNextSequence() {
         return new RosterEntry(
                 pod,
-                kubernetesNode,
+                kubernetesNodeHash,
                 joinedAtMicros,
                 sequence + 1,
                 shardCount,
@@ -143,7 +143,7 @@ record RosterEntry(
     String toText() {
         return pod
                 + ' '
-                + kubernetesNode
+                + kubernetesNodeHash
                 + ' '
                 + joinedAtMicros
                 + ' '
@@ -158,7 +158,7 @@ record RosterEntry(
                 + Long.toHexString(awaitedShardMask)
                 + ' '
                 + gracePeriodMillis
-                + (roundRobinOffset == NO_OFFSET && !isFailing ? "" : " " + roundRobinOffset)
+                + (roundRobinOffset == NO_ROUND_ROBIN_OFFSET && !isFailing ? "" : " " + roundRobinOffset)
                 + (isFailing ? " " + FAILING_FLAG : "");
     }
 
@@ -176,19 +176,19 @@ record RosterEntry(
      * that loses contact with Redis still considers itself a member for one lease. Its application may then work for
      * one more lease, until its last granted validity expires.
      */
-    long coveredLeaseMillis() {
+    long maxSafeLeaseMillis() {
         return gracePeriodMillis / 2;
     }
 
     ShardPlan.Member toPlanMember() {
-        return new ShardPlan.Member(pod, kubernetesNode, joinedAtMicros, state == MemberState.TAKES);
+        return new ShardPlan.Member(pod, kubernetesNodeHash, joinedAtMicros, state == MemberState.TAKES);
     }
 
-    boolean owns(int shard) {
+    boolean ownsShard(int shard) {
         return ((ownedShardMask >>> shard) & 1) == 1;
     }
 
-    boolean awaits(int shard) {
+    boolean isWaitingForShard(int shard) {
         return state == MemberState.TAKES && ((awaitedShardMask >>> shard) & 1) == 1;
     }
 }

@@ -19,7 +19,7 @@ final class ShardDemand {
     private static final Duration MIN_POLL_TIMEOUT = Duration.ofSeconds(10);
 
     private @Nullable Tick lastPollAt;
-    private int openStreams;
+    private int openEventStreamCount;
     private boolean wantsMoreShards = true;
     private boolean isShuttingDown;
     private boolean isPaused;
@@ -35,7 +35,7 @@ final class ShardDemand {
 
     void recordPoll(Tick now, boolean more, Duration lease) {
         boolean isLate = lastPollAt != null
-                && openStreams == 0
+                && openEventStreamCount == 0
                 && now.leastSince(lastPollAt) >= pollTimeout(lease).toNanos();
         consecutiveLatePolls = isLate ? consecutiveLatePolls + 1 : 0;
         lastPollAt = now;
@@ -51,7 +51,7 @@ final class ShardDemand {
     }
 
     /** Why the pod gets no more shards, if the cause is the application's behavior or the pod's shutdown. */
-    Optional<Shards.Obstacle> obstacle() {
+    Optional<Shards.Obstacle> reasonForNoMoreShards() {
         if (isShuttingDown || isStopped) {
             return Optional.of(Shards.Obstacle.ENDING);
         }
@@ -65,7 +65,7 @@ final class ShardDemand {
     }
 
     void onStreamOpened() {
-        openStreams++;
+        openEventStreamCount++;
         consecutiveLatePolls = 0;
     }
 
@@ -73,7 +73,7 @@ final class ShardDemand {
      * Records that an event stream has closed. That counts as a poll, so that the application has time to reconnect.
      */
     void onStreamClosed(Tick now) {
-        openStreams--;
+        openEventStreamCount--;
         lastPollAt = now;
     }
 
@@ -117,7 +117,7 @@ final class ShardDemand {
         if (isStopped || isPaused || resignedAt != null) {
             return 0;
         }
-        if (openStreams > 0) {
+        if (openEventStreamCount > 0) {
             return Long.MAX_VALUE;
         }
         long timeoutNanos = pollTimeout(lease).toNanos();

@@ -41,14 +41,14 @@ final class ShardMembership {
     private static final int POLLS_PER_LEASE = 8;
 
     /** The number of poll intervals after which a pod that has not refreshed its entry no longer counts as a member. */
-    private static final int MEMBER_TIMEOUT_POLLS = 3;
+    private static final int MEMBER_TIMEOUT_IN_POLL_INTERVALS = 3;
 
     private final Environment environment;
     private final Roster roster;
     private final Supplier<Duration> leaseDuration;
     private final Runnable onParticipationChanged;
     private final ShardDemand shardDemand = new ShardDemand();
-    private final CompletableFuture<Void> leftRoster = new CompletableFuture<>();
+    private final CompletableFuture<Void> leftRosterFuture = new CompletableFuture<>();
     private volatile Participation participation = new Participation.Absent();
 
     /** One election per shard, for the current shard count. */
@@ -62,8 +62,8 @@ final class ShardMembership {
 
     private volatile boolean isSuspended;
     private boolean expectsResize;
-    private boolean isFailing;
-    private int roundRobinOffset = RosterEntry.NO_OFFSET;
+    private boolean isWorkFailing;
+    private int roundRobinOffset = RosterEntry.NO_ROUND_ROBIN_OFFSET;
     private Tick startedAt;
     private @Nullable ShardPlanExecutor planExecutor;
     private RosterEntry ownEntry;
@@ -77,21 +77,21 @@ final class ShardMembership {
     private boolean mayJoinRoster;
 
     /** Whether Redis nodes may hold an entry of this pod that it has not withdrawn yet. */
-    private boolean mayHaveStoredEntry;
+    private boolean mayHaveEntryInRedis;
 
     /**
      * When the roster last showed an entry that this pod wrote before this process started; null if it never did. The
      * application may still be working under a validity that the earlier process granted.
      */
-    private @Nullable Tick predecessorSeenAt;
+    private @Nullable Tick previousProcessEntrySeenAt;
 
-    private long predecessorLeaseMillis;
+    private long previousProcessLeaseMillis;
 
     /**
      * The longest lease that this pod may accept, so that its roster entry outlasts the lease. It shrinks as soon as a
      * shorter-lived entry is sent, but grows only once a quorum has stored a longer-lived one.
      */
-    private long coveredLeaseMillis;
+    private long maxSafeLeaseMillis;
 
     /**
      * The send time of the last write that renewed this pod's membership on a quorum of Redis nodes; null if the pod
@@ -105,7 +105,7 @@ final class ShardMembership {
      */
     private @Nullable Tick entryWrittenAt;
 
-    private @Nullable Tick lastPollAt;
+    private @Nullable Tick lastRosterPollAt;
     private boolean isPollInFlight;
     private boolean needsEarlyPoll;
     private Environment.Timer nextPollTimer = () -> {};
@@ -157,7 +157,7 @@ final class ShardMembership {
             planExecutor = new ShardPlanExecutor(elections);
             if (planExecutor.ownedShardMask() != 0) {
                 shardDemand.recordPoll(environment.now(), shardDemand.acceptsShards(), leaseDuration.get());
-            } else if (hasWorker()) {
+            } else if (hasShardWithWorker()) {
                 // The shards that were resumed after a restart are all being handed over. Join the roster anyway,
                 // without accepting more shards, because only a pod in the roster can keep them until their worker has
                 // stopped.
@@ -169,7 +169,7 @@ final class ShardMembership {
         roster.watch(this::requestEarlyPoll);
     }
 
-    private boolean hasWorker() {
+    private boolean hasShardWithWorker() {
         return elections.stream()
                 .flatMap(election -> election.term().stream())
                 .anyMatch(term -> !term.worker().isEmpty());
@@ -183,7 +183,7 @@ final class ShardMembership {
         return elections;
     }
 
-    synchronized Optional<Shards.Obstacle> obstacle() {
+    synchronized Optional<Shards.Obstacle> reasonForNoMoreShards() {
         if (isSuspended) {
             return Optional.of(Shards.Obstacle.SUSPENDED);
         }
@@ -191,7 +191,7 @@ final class ShardMembership {
             return Optional.of(Shards.Obstacle.RESIZING);
         }
         return shardDemand
-                .obstacle()
+                .reasonForNoMoreShards()
                 .or(() -> otherMembers.size() >= ownEntry.shardCount()
                         ? Optional.of(Shards.Obstacle.MORE_PODS_THAN_SHARDS)
                         : Optional.empty());
@@ -210,7 +210,7 @@ final class ShardMembership {
 
     /** Sets whether this pod's work is failing. Other pods see the change after the next write to the roster. */
     synchronized void reportFailing(boolean failing) {
-        isFailing = failing;
+        isWorkFailing = failing;
     }
 
     synchronized void expectResize(boolean isExpected) {
@@ -246,7 +246,7 @@ final class ShardMembership {
         if (pendingResizeElections != null
                 && planExecutor != null
                 && !planExecutor.holdsAnyShard()
-                && !mayHaveStoredEntry) {
+                && !mayHaveEntryInRedis) {
             elections = pendingResizeElections;
             pendingResizeElections = null;
             elections.forEach(election -> election.setShardCount(elections.size()));
@@ -263,8 +263,8 @@ final class ShardMembership {
      * Returns a future that completes after {@link ShardDemand#stop}, when this pod holds no shard and has tried to
      * withdraw its roster entry.
      */
-    CompletableFuture<Void> leftRoster() {
-        return leftRoster;
+    CompletableFuture<Void> leftRosterFuture() {
+        return leftRosterFuture;
     }
 
     /**
@@ -288,7 +288,7 @@ final class ShardMembership {
         if (wasPresent && !isParticipating(now)) {
             // Write to the roster now, so that the standbys know that this pod is leaving before they receive its
             // shards. Otherwise they would conclude that they have too many shards, and hand them over again.
-            lastPollAt = null;
+            lastRosterPollAt = null;
             scheduleNextPoll();
         }
         return !wasPresent && isParticipating(now);
@@ -310,15 +310,15 @@ final class ShardMembership {
      * needed because a pod that was frozen or partitioned still contends according to its old plan, while pods with a
      * different shard count may have started in the meantime.
      */
-    synchronized boolean tryAdmitLease(Lease acquired) {
+    synchronized boolean tryAcceptAcquiredShard(Lease acquired) {
         Tick now = environment.now();
         requestEarlyPoll();
         boolean mayBegin = isMembershipValid(now)
-                && acquired.leaseDuration().toMillis() <= coveredLeaseMillis
+                && acquired.leaseDuration().toMillis() <= maxSafeLeaseMillis
                 && isParticipating(now)
                 && shardDemand.acceptsShards();
         if (mayBegin && planExecutor != null) {
-            planExecutor.onLeaseAdmitted(acquired);
+            planExecutor.onLeaseAccepted(acquired);
         }
         return mayBegin;
     }
@@ -327,7 +327,7 @@ final class ShardMembership {
      * Whether the validity of a shard that is being handed over may be extended. This pod's roster entry must outlast
      * the extended validity.
      */
-    synchronized boolean mayProlong(Lease leaving) {
+    synchronized boolean mayExtendValidityInHandOver(Lease leaving) {
         return (!isSuspended || expectsResize)
                 && pendingResizeElections == null
                 && entryWrittenAt != null
@@ -337,7 +337,7 @@ final class ShardMembership {
 
     private boolean isMembershipValid(Tick now) {
         return membershipRenewedAt != null
-                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(coveredLeaseMillis);
+                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(maxSafeLeaseMillis);
     }
 
     private boolean isParticipating(Tick now) {
@@ -385,7 +385,7 @@ final class ShardMembership {
         // first in the next attempt.
         double intervalNanos = (needsEarlyPoll ? POLL_INTERVAL_AFTER_CHANGE : pollInterval()).toNanos()
                 * (1 + environment.random().nextDouble() / 8);
-        long due = lastPollAt == null ? 0 : Math.max(0, (long) intervalNanos - now.leastSince(lastPollAt));
+        long due = lastRosterPollAt == null ? 0 : Math.max(0, (long) intervalNanos - now.leastSince(lastRosterPollAt));
         long present = shardDemand.remainingParticipationNanos(now, leaseDuration.get());
         nextPollTimer.cancel();
         nextPollTimer = environment.after(present > 0 ? Math.min(due, present) : due, this::pollRoster);
@@ -432,23 +432,23 @@ final class ShardMembership {
             participation = new Participation.Absent();
             mayJoinRoster = false;
             membershipRenewedAt = null;
-            if (!mayHaveStoredEntry
+            if (!mayHaveEntryInRedis
                     && !executor.holdsAnyShard()
                     && (shardDemand.isStopped() || !shardDemand.hasResigned())) {
-                lastPollAt = null;
-                return shardDemand.isStopped() ? () -> leftRoster.complete(null) : () -> {};
+                lastRosterPollAt = null;
+                return shardDemand.isStopped() ? () -> leftRosterFuture.complete(null) : () -> {};
             }
         } else if (participation instanceof Participation.Absent) {
             participation = new Participation.Joining();
         }
         updateOwnEntry(executor);
-        mayHaveStoredEntry |= ownEntry.isMember();
-        coveredLeaseMillis = Math.min(coveredLeaseMillis, ownEntry.coveredLeaseMillis());
+        mayHaveEntryInRedis |= ownEntry.isMember();
+        maxSafeLeaseMillis = Math.min(maxSafeLeaseMillis, ownEntry.maxSafeLeaseMillis());
         isPollInFlight = true;
-        lastPollAt = now;
-        String text = mayHaveStoredEntry ? ownEntry.toText() : "";
-        MemberState written = mayHaveStoredEntry ? ownEntry.state() : MemberState.GONE;
-        Duration entryTtl = pollInterval().multipliedBy(MEMBER_TIMEOUT_POLLS).plusMillis(ownEntry.gracePeriodMillis());
+        lastRosterPollAt = now;
+        String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
+        MemberState written = mayHaveEntryInRedis ? ownEntry.state() : MemberState.GONE;
+        Duration entryTtl = pollInterval().multipliedBy(MEMBER_TIMEOUT_IN_POLL_INTERVALS).plusMillis(ownEntry.gracePeriodMillis());
         Consumer<Optional<Map<String, Long>>> onRead = read -> {
             Participation before = participation;
             onPollCompleted(executor, read, written, now);
@@ -457,7 +457,7 @@ final class ShardMembership {
             }
         };
         return () -> roster.enlist(text, entryTtl, onRead, () -> {
-            onStoredWithoutVotingQuorum(written, now);
+            onEntryStoredWithQuarantinedNodes(written, now);
             onRead.accept(Optional.empty());
         });
     }
@@ -467,7 +467,7 @@ final class ShardMembership {
      * already a member, the write renews its membership, because no pod with a different shard count can have joined in
      * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
      */
-    private synchronized void onStoredWithoutVotingQuorum(MemberState written, Tick sent) {
+    private synchronized void onEntryStoredWithQuarantinedNodes(MemberState written, Tick sent) {
         if ((written == MemberState.TAKES || written == MemberState.FULL) && isMembershipValid(environment.now())) {
             membershipRenewedAt = sent;
             entryWrittenAt = sent;
@@ -485,10 +485,10 @@ final class ShardMembership {
                 ? 0
                 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
         long gracePeriodMillis =
-                2 * Math.max(maxLeaseMillis, mayPredecessorValidityRemain() ? predecessorLeaseMillis : 0);
+                2 * Math.max(maxLeaseMillis, mayPreviousProcessValidityRemain() ? previousProcessLeaseMillis : 0);
         RosterEntry updated = new RosterEntry(
                 ownEntry.pod(),
-                ownEntry.kubernetesNode(),
+                ownEntry.kubernetesNodeHash(),
                 joins ? Math.max(environment.wallMicros(), ownEntry.joinedAtMicros() + 1) : ownEntry.joinedAtMicros(),
                 ownEntry.sequence(),
                 ownEntry.shardCount(),
@@ -497,20 +497,20 @@ final class ShardMembership {
                 executor.awaitedShardMask(),
                 gracePeriodMillis,
                 roundRobinOffset,
-                isFailing);
+                isWorkFailing);
         ownEntry = updated.equals(ownEntry) ? ownEntry : updated.withNextSequence();
     }
 
-    private boolean mayPredecessorValidityRemain() {
-        return predecessorSeenAt != null
-                && environment.now().leastSince(predecessorSeenAt) < MILLISECONDS.toNanos(predecessorLeaseMillis);
+    private boolean mayPreviousProcessValidityRemain() {
+        return previousProcessEntrySeenAt != null
+                && environment.now().leastSince(previousProcessEntrySeenAt) < MILLISECONDS.toNanos(previousProcessLeaseMillis);
     }
 
     private synchronized void onPollCompleted(
             ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState written, Tick sent) {
         isPollInFlight = false;
         if (written == MemberState.GONE && (read.isPresent() || shardDemand.isStopped())) {
-            mayHaveStoredEntry = false;
+            mayHaveEntryInRedis = false;
             needsEarlyPoll |= shardDemand.isStopped() || pendingResizeElections != null;
         }
         read.map(RosterEntry::newestPerPod).ifPresent(entries -> onRosterEntries(executor, entries, written, sent));
@@ -520,7 +520,7 @@ final class ShardMembership {
     private void onRosterEntries(
             ShardPlanExecutor executor, List<RosterEntry> entries, MemberState written, Tick sent) {
         Tick now = environment.now();
-        recordMembers(entries, now);
+        updateOtherMembers(entries, now);
         Optional<RosterEntry> mismatchedEntry = entries.stream()
                 .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorking())
                 .findFirst();
@@ -542,20 +542,20 @@ final class ShardMembership {
             }
             participation = new Participation.Enlisted();
             membershipRenewedAt = sent;
-            coveredLeaseMillis = ownEntry.coveredLeaseMillis();
+            maxSafeLeaseMillis = ownEntry.maxSafeLeaseMillis();
             applyPlan(executor, now);
         } else {
             mayJoinRoster = true;
             needsEarlyPoll = true;
-            lastPollAt = null;
+            lastRosterPollAt = null;
         }
     }
 
-    private void recordMembers(List<RosterEntry> entries, Tick now) {
+    private void updateOtherMembers(List<RosterEntry> entries, Tick now) {
         for (RosterEntry entry : entries) {
             if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorking()) {
-                predecessorSeenAt = now;
-                predecessorLeaseMillis = entry.coveredLeaseMillis();
+                previousProcessEntrySeenAt = now;
+                previousProcessLeaseMillis = entry.maxSafeLeaseMillis();
             }
         }
         List<RosterEntry> members = entries.stream()
@@ -580,7 +580,7 @@ final class ShardMembership {
         updateOwnEntry(executor);
         boolean shouldRebalance = now.leastSince(membersChangedAt) >= REBALANCE_DELAY.toNanos();
         executor.applyPlan(
-                ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_POLLS + 2));
+                ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_IN_POLL_INTERVALS + 2));
         updateOwnEntry(executor);
         needsEarlyPoll |= !ownEntry.equals(listed);
     }

@@ -125,7 +125,7 @@ final class ShardPlan {
         List<Member> byName =
                 members.stream().sorted(Comparator.comparing(Member::pod)).toList();
         for (long shard = 0; shard < ownerIndexByShard.length; shard++) {
-            allocation.quotas[members.indexOf(byName.get(Math.floorMod(offset + shard, byName.size())))]++;
+            allocation.shardQuotaByMember[members.indexOf(byName.get(Math.floorMod(offset + shard, byName.size())))]++;
         }
         return toPodNames(allocation.assignShards());
     }
@@ -189,17 +189,17 @@ final class ShardPlan {
      * subset then raise the smallest quotas.
      */
     private final class Allocation {
-        private final int[] quotas = new int[members.size()];
-        private final boolean[] acceptsShards = new boolean[members.size()];
+        private final int[] shardQuotaByMember = new int[members.size()];
+        private final boolean[] acceptsShardsByMember = new boolean[members.size()];
 
         Allocation(IntPredicate isIncluded) {
-            for (int member = 0; member < acceptsShards.length; member++) {
-                acceptsShards[member] = isIncluded.test(member) && members.get(member).acceptsShards;
+            for (int member = 0; member < acceptsShardsByMember.length; member++) {
+                acceptsShardsByMember[member] = isIncluded.test(member) && members.get(member).acceptsShards;
             }
             int free = 0;
             for (int owner : ownerIndexByShard) {
                 if (owner != NO_MEMBER && isIncluded.test(owner)) {
-                    quotas[owner]++;
+                    shardQuotaByMember[owner]++;
                 } else {
                     free++;
                 }
@@ -207,17 +207,17 @@ final class ShardPlan {
             for (int recipient = leastLoadedAcceptingMember();
                     free > 0 && recipient != NO_MEMBER;
                     recipient = leastLoadedAcceptingMember()) {
-                quotas[recipient]++;
+                shardQuotaByMember[recipient]++;
                 free--;
             }
         }
 
         void balanceQuotas() {
             for (int recipient = leastLoadedAcceptingMember();
-                    recipient != NO_MEMBER && quotas[mostLoadedMember()] - quotas[recipient] > 1;
+                    recipient != NO_MEMBER && shardQuotaByMember[mostLoadedMember()] - shardQuotaByMember[recipient] > 1;
                     recipient = leastLoadedAcceptingMember()) {
-                quotas[mostLoadedMember()]--;
-                quotas[recipient]++;
+                shardQuotaByMember[mostLoadedMember()]--;
+                shardQuotaByMember[recipient]++;
             }
         }
 
@@ -227,7 +227,7 @@ final class ShardPlan {
          * the arrival of one shard does not change where the others are planned.
          */
         int[] assignShards() {
-            int[] remainingQuotas = quotas.clone();
+            int[] remainingQuotas = shardQuotaByMember.clone();
             int[] assignment = new int[ownerIndexByShard.length];
             for (int shard = 0; shard < assignment.length; shard++) {
                 int owner = ownerIndexByShard[shard];
@@ -251,8 +251,8 @@ final class ShardPlan {
 
         private int leastLoadedAcceptingMember() {
             int emptiest = NO_MEMBER;
-            for (int member = 0; member < quotas.length; member++) {
-                if (acceptsShards[member] && (emptiest == NO_MEMBER || quotas[member] < quotas[emptiest])) {
+            for (int member = 0; member < shardQuotaByMember.length; member++) {
+                if (acceptsShardsByMember[member] && (emptiest == NO_MEMBER || shardQuotaByMember[member] < shardQuotaByMember[emptiest])) {
                     emptiest = member;
                 }
             }
@@ -262,8 +262,8 @@ final class ShardPlan {
         /** The index of the member with the largest quota. A tie goes to the oldest member. */
         private int mostLoadedMember() {
             int fullest = 0;
-            for (int member = 0; member < quotas.length; member++) {
-                fullest = quotas[member] >= quotas[fullest] ? member : fullest;
+            for (int member = 0; member < shardQuotaByMember.length; member++) {
+                fullest = shardQuotaByMember[member] >= shardQuotaByMember[fullest] ? member : fullest;
             }
             return fullest;
         }

@@ -22,27 +22,27 @@ final class ShardPlanExecutor {
     private final boolean[] isShardWanted;
 
     /**
-     * The leases that {@link ShardMembership#tryAdmitLease} has accepted. They are tracked here because an election exposes its
+     * The leases that {@link ShardMembership#tryAcceptAcquiredShard} has accepted. They are tracked here because an election exposes its
      * lease only a moment later.
      */
-    private final List<Lease> admittedLeases = new ArrayList<>();
+    private final List<Lease> acceptedShardLeases = new ArrayList<>();
 
     /**
      * For each shard, the pod to which this pod is handing it over. An element is cleared when the roster shows an
      * owner.
      */
-    private final String[] successors;
+    private final String[] successorPodByShard;
 
     /** For each shard, when the plan last made this pod its owner or a standby. */
-    private final @Nullable Tick[] lastPlannedAt;
+    private final @Nullable Tick[] lastAssignedToThisPodAt;
 
     /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */
     ShardPlanExecutor(List<Election> elections) {
         this.elections = elections;
         this.isShardWanted = new boolean[elections.size()];
-        this.successors = new String[elections.size()];
-        this.lastPlannedAt = new Tick[elections.size()];
-        Arrays.fill(successors, NO_POD);
+        this.successorPodByShard = new String[elections.size()];
+        this.lastAssignedToThisPodAt = new Tick[elections.size()];
+        Arrays.fill(successorPodByShard, NO_POD);
         for (int shard = 0; shard < isShardWanted.length; shard++) {
             isShardWanted[shard] = holdsWithoutHandOver(shard);
             if (!isShardWanted[shard]) {
@@ -66,13 +66,13 @@ final class ShardPlanExecutor {
      * been notified yet.
      */
     boolean holdsAnyShard() {
-        return admittedLeases.stream().anyMatch(Lease::isHeld)
+        return acceptedShardLeases.stream().anyMatch(Lease::isHeld)
                 || elections.stream().anyMatch(Election::isLeadingOrReleasing);
     }
 
-    void onLeaseAdmitted(Lease lease) {
-        admittedLeases.removeIf(earlier -> !earlier.isHeld());
-        admittedLeases.add(lease);
+    void onLeaseAccepted(Lease lease) {
+        acceptedShardLeases.removeIf(earlier -> !earlier.isHeld());
+        acceptedShardLeases.add(lease);
     }
 
     /** The duration of the longest lease that this pod holds, in milliseconds; 0 if it holds none. */
@@ -113,7 +113,7 @@ final class ShardPlanExecutor {
     void applyPlan(RosterEntry own, List<RosterEntry> others, boolean shouldRebalance, Tick now, long lingerNanos) {
         List<RosterEntry> members = new ArrayList<>(others);
         members.add(own);
-        List<String> owners = owners(members);
+        List<String> owners = ownerPodByShard(members);
         ShardPlan plan = new ShardPlan(toPlanMembers(members), owners);
         List<String> rebalanced = rebalancedOwners(plan, members);
         List<String> planned = shouldRebalance ? rebalanced : plan.assignUnowned();
@@ -128,12 +128,12 @@ final class ShardPlanExecutor {
                     || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())
                     || (isStandby && owners.get(shard).equals(planned.get(shard)))) {
-                lastPlannedAt[shard] = now;
+                lastAssignedToThisPodAt[shard] = now;
             }
             if (plan.isOwned(shard)) {
-                successors[shard] = NO_POD;
+                successorPodByShard[shard] = NO_POD;
             }
-            Tick plannedAt = lastPlannedAt[shard];
+            Tick plannedAt = lastAssignedToThisPodAt[shard];
             boolean isRecentlyPlanned = plannedAt != null && now.leastSince(plannedAt) < lingerNanos;
             // Keep contending for a shard that this pod may be about to receive. Its owner may start rebalancing
             // earlier than this pod, and act on a roster that still shows this pod as waiting.
@@ -164,7 +164,7 @@ final class ShardPlanExecutor {
      * would acquire the shard, and it would have to move a second time.
      */
     private void handOverIfSuccessorWaits(int shard, String planned, List<RosterEntry> others) {
-        if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
+        if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.isWaitingForShard(shard))) {
             giveUp(shard, Reason.HANDED_OVER, planned);
         }
     }
@@ -183,12 +183,12 @@ final class ShardPlanExecutor {
      * pod that has waited longest would get most of them.
      */
     void handOverAll(List<RosterEntry> others, Reason reason) {
-        List<String> owners = owners(others);
+        List<String> owners = ownerPodByShard(others);
         for (int shard = 0; shard < isShardWanted.length; shard++) {
             // If this pod has just released a shard, treat its successor as the owner, because the roster does not show
             // the new owner yet.
             if (owners.get(shard).equals(NO_POD) && !holds(shard)) {
-                owners.set(shard, successors[shard]);
+                owners.set(shard, successorPodByShard[shard]);
             }
         }
         List<String> planned = new ShardPlan(toPlanMembers(others), owners).assignUnowned();
@@ -205,11 +205,11 @@ final class ShardPlanExecutor {
      * Returns the owner of each shard according to the roster. A shard that is being handed over has none, so that the
      * plan counts it for its next owner. If two members claim a shard, the later one in the list wins.
      */
-    private List<String> owners(List<RosterEntry> members) {
+    private List<String> ownerPodByShard(List<RosterEntry> members) {
         List<String> owners = new ArrayList<>(Collections.nCopies(isShardWanted.length, NO_POD));
         for (RosterEntry member : members) {
             for (int shard = 0; shard < isShardWanted.length; shard++) {
-                if (member.owns(shard)) {
+                if (member.ownsShard(shard)) {
                     owners.set(shard, member.pod());
                 }
             }
@@ -225,9 +225,9 @@ final class ShardPlanExecutor {
     }
 
     private void giveUp(int shard, Reason reason, String successor) {
-        if (isShardWanted[shard] || !(successor.equals(NO_POD) || successor.equals(successors[shard]))) {
+        if (isShardWanted[shard] || !(successor.equals(NO_POD) || successor.equals(successorPodByShard[shard]))) {
             isShardWanted[shard] = false;
-            successors[shard] = successor.equals(NO_POD) ? successors[shard] : successor;
+            successorPodByShard[shard] = successor.equals(NO_POD) ? successorPodByShard[shard] : successor;
             elections.get(shard).handOverAndGoIdle(reason, successor);
         }
     }

@@ -42,7 +42,7 @@ public final class Shards implements AutoCloseable {
      */
     public static final int MOST = Long.SIZE;
 
-    private final String name;
+    private final String lockName;
     private final Redlock redlock;
     private final Function<Lock, Election> electionFactory;
 
@@ -53,7 +53,7 @@ public final class Shards implements AutoCloseable {
     private final Roster roster;
     private final ShardMembership membership;
     private final List<Runnable> observers = new CopyOnWriteArrayList<>();
-    private volatile Lock settings;
+    private volatile Lock lockSettings;
     private volatile Optional<Duration> handOverTimeout = Optional.empty();
     private volatile boolean isStarted;
 
@@ -100,9 +100,9 @@ public final class Shards implements AutoCloseable {
             String machine,
             Environment environment,
             Function<Lock, Election> electionFactory) {
-        this.name = lock.name();
+        this.lockName = lock.name();
         this.redlock = redlock;
-        this.settings = lock;
+        this.lockSettings = lock;
         this.electionFactory = electionFactory;
         this.roster = redlock.roster(lock);
         // Hash the Kubernetes node's name to keep the roster entry short. A collision only causes a needless second
@@ -113,10 +113,10 @@ public final class Shards implements AutoCloseable {
                 roster,
                 new ShardMembership.LocalPod(redlock.holder(), nodeHash, count),
                 electionsFor(count),
-                () -> settings.leaseDuration(),
+                () -> lockSettings.leaseDuration(),
                 this::notifyObservers);
         elections.forEach(election -> election.setShardCount(count));
-        forEachElection((election, _) -> election.setProlongGuard(membership::mayProlong));
+        forEachElection((election, _) -> election.setValidityExtensionGuard(membership::mayExtendValidityInHandOver));
     }
 
     private void notifyObservers() {
@@ -130,7 +130,7 @@ public final class Shards implements AutoCloseable {
         }
 
         for (int shard = elections.size(); shard < count; shard++) {
-            Election election = electionFactory.apply(settings.shard(shard));
+            Election election = electionFactory.apply(lockSettings.shard(shard));
             elections.add(election);
             election.setHandOverTimeout(handOverTimeout);
             for (ObjIntConsumer<Election> action : electionInitializers) {
@@ -146,7 +146,7 @@ public final class Shards implements AutoCloseable {
 
     /** The lock's name. */
     public String lock() {
-        return name;
+        return lockName;
     }
 
     /**
@@ -169,7 +169,7 @@ public final class Shards implements AutoCloseable {
 
     /** Why this process gets no more shards; empty if no cause is known. */
     public Optional<Obstacle> obstacle() {
-        return membership.obstacle();
+        return membership.reasonForNoMoreShards();
     }
 
     /**
@@ -200,7 +200,7 @@ public final class Shards implements AutoCloseable {
 
     /** How long after its application's last poll this process gives up its shards. */
     public Duration pollTimeout() {
-        return ShardDemand.pollTimeout(settings.leaseDuration());
+        return ShardDemand.pollTimeout(lockSettings.leaseDuration());
     }
 
     /** Suspends or resumes this process's participation. While suspended, it hands all shards over and takes none. */
@@ -274,7 +274,7 @@ public final class Shards implements AutoCloseable {
      */
     public synchronized void start() {
         forEachElection((election, _) -> {
-            election.setTermStartGuard(membership::tryAdmitLease);
+            election.setTermStartGuard(membership::tryAcceptAcquiredShard);
             election.afterEachRelease(membership::onHeldShardsChanged);
             election.observe(event -> {
                 if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.HandingOver) {
@@ -297,7 +297,7 @@ public final class Shards implements AutoCloseable {
      */
     public boolean asked(boolean more) {
         return membership.updateDemand(
-                (shardDemand, now) -> shardDemand.recordPoll(now, more, settings.leaseDuration()));
+                (shardDemand, now) -> shardDemand.recordPoll(now, more, lockSettings.leaseDuration()));
     }
 
     /**
@@ -344,7 +344,7 @@ public final class Shards implements AutoCloseable {
         redlock.check(newSettings);
         IntStream.range(0, elections.size())
                 .forEach(shard -> elections.get(shard).change(newSettings.shard(shard)));
-        settings = newSettings;
+        lockSettings = newSettings;
     }
 
     /**
@@ -356,7 +356,7 @@ public final class Shards implements AutoCloseable {
      */
     public CompletableFuture<Void> stop() {
         membership.updateDemand((shardDemand, _) -> shardDemand.stop());
-        return membership.leftRoster().copy();
+        return membership.leftRosterFuture().copy();
     }
 
     /**

@@ -36,7 +36,7 @@ final class Term {
     private static final String SHARDS_FIELD_PREFIX = " shards=";
     private static final String WORKER_FIELD_PREFIX = " worker=";
     private static final String HAND_OVER_START_FIELD_PREFIX = " leaving=";
-    private static final String RESERVATION_FIELD_PREFIX = " kept=";
+    private static final String WORKER_RESERVED_AT_FIELD_PREFIX = " kept=";
 
     /**
      * The valid worker ids. They contain no spaces, so that they cannot be mistaken for another field of the saved
@@ -52,13 +52,13 @@ final class Term {
     private final int shardCount;
 
     private @Nullable Reason endReason;
-    private Departure departure = Departure.IN_ORDER;
+    private Departure releaseKind = Departure.IN_ORDER;
     private String successor = "";
     private Duration campaignBackoff = Duration.ZERO;
-    private String worker = "";
+    private String workerId = "";
     private @Nullable Tick handOverStartedAt;
     private Optional<Tick> workerReservedAt = Optional.empty();
-    private boolean mayBeProlonged = true;
+    private boolean mayExtendValidityInHandOver = true;
 
     private Term(Lease lease, Instant since, int shardCount) {
         this.shardCount = shardCount;
@@ -76,10 +76,10 @@ final class Term {
     static Term resume(Lease lease, SavedState savedState) {
         Term term = new Term(lease, savedState.startedAt, savedState.shardCount);
         term.endReason = savedState.endReason.orElse(null);
-        term.departure = savedState.departure;
+        term.releaseKind = savedState.releaseKind;
         term.successor = savedState.successor;
         term.campaignBackoff = savedState.campaignBackoff;
-        term.worker = savedState.worker;
+        term.workerId = savedState.workerId;
         term.handOverStartedAt = savedState.handOverStartedAt.orElse(null);
         term.workerReservedAt = savedState.workerReservedAt;
         return term;
@@ -96,7 +96,7 @@ final class Term {
             handOverStartedAt = now;
         }
         if (why == Reason.UNHEALTHY) {
-            departure = Departure.VANISHED; // The application may still be working.
+            releaseKind = Departure.VANISHED; // The application may still be working.
         }
         successor = to.isEmpty() ? successor : to;
         campaignBackoff = campaignBackoff.compareTo(backoff) < 0 ? backoff : campaignBackoff;
@@ -109,19 +109,19 @@ final class Term {
         save();
     }
 
-    synchronized void assign(String to) {
-        if (!worker.equals(to)) {
+    synchronized void assignWorker(String to) {
+        if (!workerId.equals(to)) {
             if (!WORKER_NAME_PATTERN.matcher(to).matches()) {
                 throw new IllegalArgumentException(
                         "worker \"" + to + "\": use 1 to 64 letters, digits, hyphens and underscores");
             }
-            worker = to;
+            workerId = to;
             save();
         }
     }
 
-    synchronized String worker() {
-        return worker;
+    synchronized String workerId() {
+        return workerId;
     }
 
     /**
@@ -154,12 +154,12 @@ final class Term {
     }
 
     synchronized void stopProlonging() {
-        mayBeProlonged = false;
+        mayExtendValidityInHandOver = false;
     }
 
-    synchronized boolean mayBeProlonged() {
-        return mayBeProlonged
-                && departure == Departure.IN_ORDER
+    synchronized boolean mayExtendValidityInHandOver() {
+        return mayExtendValidityInHandOver
+                && releaseKind == Departure.IN_ORDER
                 && (endReason == Reason.RESIGNED
                         || endReason == Reason.HANDED_OVER
                         || endReason == Reason.FEWER_HOLDERS);
@@ -167,14 +167,14 @@ final class Term {
 
     private void save() {
         String to = successor.length() > MAX_SUCCESSOR_NAME_LENGTH ? "" : successor;
-        Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !worker.isEmpty());
+        Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !workerId.isEmpty());
         lease.save(new SavedState(
                         startedAt,
                         endReason(),
-                        departure,
+                        releaseKind,
                         campaignBackoff,
                         to,
-                        worker,
+                        workerId,
                         leaving,
                         workerReservedAt,
                         shardCount)
@@ -186,8 +186,8 @@ final class Term {
         return Optional.ofNullable(endReason);
     }
 
-    synchronized Departure departure() {
-        return departure;
+    synchronized Departure releaseKind() {
+        return releaseKind;
     }
 
     /** The holder that gets the first chance at the lock after this term; empty if none was named. */
@@ -206,16 +206,16 @@ final class Term {
      * so they only lose the successor. Version 0.0.5 takes {@code workerReservedAt} for part of
      * {@code handOverStartedAt}, and then treats that time as unknown.
      *
-     * @param worker the id of the assigned worker; empty if there is none or it is unknown
+     * @param workerId the id of the assigned worker; empty if there is none or it is unknown
      * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown
      */
     record SavedState(
             Instant startedAt,
             Optional<Reason> endReason,
-            Departure departure,
+            Departure releaseKind,
             Duration campaignBackoff,
             String successor,
-            String worker,
+            String workerId,
             Optional<Tick> handOverStartedAt,
             Optional<Tick> workerReservedAt,
             int shardCount) {
@@ -225,16 +225,16 @@ final class Term {
                     FORMAT_VERSION,
                     startedAt.toString(),
                     endReason.map(Reason::name).orElse(""),
-                    departure.name(),
+                    releaseKind.name(),
                     campaignBackoff.toString(),
                     successor
-                            + (worker.isEmpty() ? "" : WORKER_FIELD_PREFIX + worker)
+                            + (workerId.isEmpty() ? "" : WORKER_FIELD_PREFIX + workerId)
                             + (handOverStartedAt.isPresent() || workerReservedAt.isPresent()
                                     ? HAND_OVER_START_FIELD_PREFIX
                                     : "")
                             + handOverStartedAt.map(Tick::toText).orElse("")
                             + workerReservedAt
-                                    .map(tick -> RESERVATION_FIELD_PREFIX + tick.toText())
+                                    .map(tick -> WORKER_RESERVED_AT_FIELD_PREFIX + tick.toText())
                                     .orElse("")
                             + (shardCount == 0 ? "" : SHARDS_FIELD_PREFIX + shardCount));
         }
@@ -249,7 +249,7 @@ final class Term {
                 return Optional.empty();
             }
             String[] last = parts[5].split(SHARDS_FIELD_PREFIX, 2);
-            String[] kept = last[0].split(RESERVATION_FIELD_PREFIX, 2);
+            String[] kept = last[0].split(WORKER_RESERVED_AT_FIELD_PREFIX, 2);
             String[] leaving = kept[0].split(HAND_OVER_START_FIELD_PREFIX, 2);
             String[] names = leaving[0].split(WORKER_FIELD_PREFIX, 2);
             try {

@@ -32,7 +32,7 @@ class ReleasedTermNoteTest {
 
         assertThat(savedState.startedAt()).isEqualTo(since);
         assertThat(savedState.shardCount()).isEqualTo(shards);
-        assertThat(savedState.worker()).isEqualTo(worker);
+        assertThat(savedState.workerId()).isEqualTo(worker);
         assertThat(savedState.toText()).isEqualTo(text);
     }
 

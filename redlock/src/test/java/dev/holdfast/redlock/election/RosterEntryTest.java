@@ -26,13 +26,13 @@ class RosterEntryTest {
                 random.nextLong(),
                 random.nextLong(),
                 random.nextInt(1_200_000),
-                random.nextInt(RosterEntry.NO_OFFSET, 4),
+                random.nextInt(RosterEntry.NO_ROUND_ROBIN_OFFSET, 4),
                 random.nextBoolean());
     }
 
     private static RosterEntry entry(String pod, long since, long sequence, MemberState memberState) {
         return new RosterEntry(
-                pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
+                pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, false);
     }
 
     /** Other versions read this text. */
@@ -45,7 +45,7 @@ class RosterEntryTest {
     @Test
     void failingPodAppendsAWordAfterTheOffset() {
         RosterEntry failing =
-                new RosterEntry("a", "m", 5, 7, 64, MemberState.FULL, 1, 0, SPARE, RosterEntry.NO_OFFSET, true);
+                new RosterEntry("a", "m", 5, 7, 64, MemberState.FULL, 1, 0, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, true);
 
         assertThat(failing.toText()).isEqualTo("a m 5 7 64 FULL 1 0 20000 -1 failing");
     }
@@ -109,15 +109,15 @@ class RosterEntryTest {
 
         assertThat(lost)
                 .isEqualTo(new RosterEntry(
-                        "a", "m", 1, 1, 64, MemberState.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
+                        "a", "m", 1, 1, 64, MemberState.LEAVES, 0, 0, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, false));
     }
 
     @Test
     void eachShardHasItsBitAndOnlyAPodThatTakesAwaitsOne() {
         RosterEntry takes = entry("a", 1, 1, MemberState.TAKES);
 
-        assertThat(IntStream.range(0, 64).filter(takes::owns)).containsExactly(63);
-        assertThat(IntStream.range(0, 64).filter(takes::awaits)).containsExactly(1);
-        assertThat(entry("a", 1, 1, MemberState.FULL).awaits(1)).isFalse();
+        assertThat(IntStream.range(0, 64).filter(takes::ownsShard)).containsExactly(63);
+        assertThat(IntStream.range(0, 64).filter(takes::isWaitingForShard)).containsExactly(1);
+        assertThat(entry("a", 1, 1, MemberState.FULL).isWaitingForShard(1)).isFalse();
     }
 }

@@ -27,7 +27,7 @@ public enum ElectionFault {
                 new ElectionState(redlock, lock, driver) {
                     @Override
                     void onListenersFinished(Term term) {
-                        term.lease.release(term.successor(), term.departure());
+                        term.lease.release(term.successor(), term.releaseKind());
                         onReleaseFinished(term);
                     }
                 };

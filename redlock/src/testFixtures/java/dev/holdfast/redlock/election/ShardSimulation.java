@@ -24,7 +24,7 @@ final class ShardSimulation {
 
     final VirtualNodes nodes;
 
-    /** A deliberate mistake: pods skip {@link ShardMembership#tryAdmitLease}. */
+    /** A deliberate mistake: pods skip {@link ShardMembership#tryAcceptAcquiredShard}. */
     boolean skipsBeginCheck;
 
     /** The lease duration of pods that start from now on. */

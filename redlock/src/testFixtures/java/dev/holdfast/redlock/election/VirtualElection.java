@@ -51,7 +51,7 @@ public final class VirtualElection implements ElectionDriver {
 
     /** How the lease is about to be released. Call it while listeners receive {@link ElectionEvent.Lost}. */
     public Lease.Departure departure() {
-        return ((ElectionPhase.Releasing) state.phase()).endedTerm().departure();
+        return ((ElectionPhase.Releasing) state.phase()).endedTerm().releaseKind();
     }
 
     @Override
