@@ -47,12 +47,12 @@ public final class ClusterBoard {
             redis.call('SET',KEYS[1],ARGV[2])
             return ARGV[2]""";
 
-    private final String identity;
+    private final String ownClusterIdentity;
 
     // The state from the last exchange.
     private List<NodeSet.Endpoint> lastEndpoints = List.of();
     private List<String> reachedServerIds = List.of();
-    private ClusterNameClaim nameClaim;
+    private ClusterNameClaim clusterNameOwnership;
 
     /**
      * Creates the board for this cluster.
@@ -65,8 +65,8 @@ public final class ClusterBoard {
             throw new IllegalArgumentException(
                     "identity \"" + identity + "\" of a cluster: use 1 to 64 letters, digits, '_' and '-'");
         }
-        this.identity = identity;
-        this.nameClaim = ClusterNameClaim.initial(identity);
+        this.ownClusterIdentity = identity;
+        this.clusterNameOwnership = ClusterNameClaim.initial(identity);
     }
 
     /**
@@ -139,11 +139,11 @@ public final class ClusterBoard {
         }
         if (!set.nodes().equals(lastEndpoints)) { // Results from the previous addresses do not apply to the new ones.
             lastEndpoints = set.nodes();
-            nameClaim = ClusterNameClaim.initial(identity);
+            clusterNameOwnership = ClusterNameClaim.initial(ownClusterIdentity);
             reachedServerIds = List.of();
         }
-        ClusterReport report = new ClusterReport(identity, set.maxLease(), reachedServerIds, notes, Duration.ZERO);
-        ClusterNameClaim before = nameClaim;
+        ClusterReport report = new ClusterReport(ownClusterIdentity, set.maxLease(), reachedServerIds, notes, Duration.ZERO);
+        ClusterNameClaim before = clusterNameOwnership;
         List<Optional<NodeResponse>> outcomes = NodeCalls.callEachNode(
                 set,
                 Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
@@ -156,15 +156,15 @@ public final class ClusterBoard {
                 .map(outcome ->
                         outcome.map(nodeResponse -> nodeResponse.server.id).orElse(ClusterReport.NO_SERVER))
                 .toList();
-        nameClaim = before.afterReading(
+        clusterNameOwnership = before.updatedFromStoredIdentities(
                 responses.stream()
-                        .map(nodeResponse -> identityClaimingOwnName(set, nodeResponse.reports))
+                        .map(nodeResponse -> identityStoredUnderOwnName(set, nodeResponse.reports))
                         .toList(),
                 outcomes.size(),
                 replaces);
-        Name name = nameClaim.ownsName()
+        Name name = clusterNameOwnership.ownsName()
                 ? new Name.Own()
-                : nameClaim.rivalIdentity().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
+                : clusterNameOwnership.rivalIdentity().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
         return new Reading(
                 name,
                 outcomes.stream()
@@ -174,7 +174,7 @@ public final class ClusterBoard {
                 responses.size() < quorum ? Map.of() : summarizeLocks(locks, responses, quorum));
     }
 
-    private static String identityClaimingOwnName(NodeSet set, Map<String, ClusterReport> reports) {
+    private static String identityStoredUnderOwnName(NodeSet set, Map<String, ClusterReport> reports) {
         ClusterReport own = reports.get(set.clusters().getFirst());
         return own == null ? ClusterNameClaim.NO_IDENTITY : own.identity();
     }
@@ -196,7 +196,7 @@ public final class ClusterBoard {
             ClusterReport.parse(stringOrEmpty(texts, i), now).ifPresent(found -> reports.put(cluster, found));
         }
         String own = set.clusters().getFirst();
-        if (!report.servers().isEmpty() && claim.mayOverwrite(identityClaimingOwnName(set, reports))) {
+        if (!report.servers().isEmpty() && claim.mayOverwriteReportOf(identityStoredUnderOwnName(set, reports))) {
             Object stored = connection.call(command(
                             Command.EVAL,
                             COMPARE_AND_SET_SCRIPT,
@@ -213,9 +213,9 @@ public final class ClusterBoard {
     private static Map<String, StoredLockState> readLocks(
             NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
-            connection.write(
+            connection.bufferCommand(
                     command(Command.MGET, set.keys().entryKey(lock), set.keys().pausingClustersKey(lock)));
-            connection.write(command(
+            connection.bufferCommand(command(
                     Command.ZRANGE,
                     set.keys().waitQueueKey(lock),
                     Long.toString(now),

@@ -18,11 +18,11 @@ import java.util.stream.Stream;
  * @param rivalIdentity another identity that owns the name, or may own it
  * @param overwritableIdentities the identities whose reports this cluster may overwrite. Includes {@link #NO_IDENTITY}
  *     if it may write to a Redis node that has no report
- * @param identity the identity of this cluster
+ * @param ownIdentity the identity of this cluster
  * @param ownsName whether this cluster owns the name
  */
 record ClusterNameClaim(
-        String identity,
+        String ownIdentity,
         boolean ownsName,
         String lastKnownOwner,
         Optional<String> rivalIdentity,
@@ -32,12 +32,12 @@ record ClusterNameClaim(
     static final String NO_IDENTITY = "";
 
     /** Returns the initial state, in which no report has been read and the name's owner is unknown. */
-    static ClusterNameClaim initial(String identity) {
-        return new ClusterNameClaim(identity, false, NO_IDENTITY, Optional.empty(), Set.of());
+    static ClusterNameClaim initial(String ownIdentity) {
+        return new ClusterNameClaim(ownIdentity, false, NO_IDENTITY, Optional.empty(), Set.of());
     }
 
-    boolean mayOverwrite(String stored) {
-        return stored.equals(identity) || overwritableIdentities.contains(stored);
+    boolean mayOverwriteReportOf(String stored) {
+        return stored.equals(ownIdentity) || overwritableIdentities.contains(stored);
     }
 
     /**
@@ -47,10 +47,10 @@ record ClusterNameClaim(
      * @param replaces the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
      * @param nodes the total number of nodes
      */
-    ClusterNameClaim afterReading(List<String> stored, int nodes, String replaces) {
+    ClusterNameClaim updatedFromStoredIdentities(List<String> stored, int nodes, String replaces) {
         int quorum = NodeCalls.quorum(nodes);
         List<String> claimants = stored.stream()
-                .filter(claimant -> isValidClaimant(claimant, replaces))
+                .filter(claimant -> isEligibleOwner(claimant, replaces))
                 .toList();
         // Rank the identities by the number of Redis nodes that have their report, and then alphabetically. All
         // competing clusters must compute the same ranking.
@@ -62,26 +62,26 @@ record ClusterNameClaim(
         Optional<String> withQuorum = ranking.stream()
                 .filter(claimant -> Collections.frequency(claimants, claimant) >= quorum)
                 .findFirst();
-        String known = withQuorum.orElse(isValidClaimant(lastKnownOwner, replaces) ? lastKnownOwner : NO_IDENTITY);
-        if (!known.equals(NO_IDENTITY) && !known.equals(identity)) {
-            return new ClusterNameClaim(identity, false, known, Optional.of(known), Set.of());
+        String known = withQuorum.orElse(isEligibleOwner(lastKnownOwner, replaces) ? lastKnownOwner : NO_IDENTITY);
+        if (!known.equals(NO_IDENTITY) && !known.equals(ownIdentity)) {
+            return new ClusterNameClaim(ownIdentity, false, known, Optional.of(known), Set.of());
         }
         if (stored.size() < quorum) {
-            return new ClusterNameClaim(identity, false, known, Optional.empty(), Set.of());
+            return new ClusterNameClaim(ownIdentity, false, known, Optional.empty(), Set.of());
         }
         int unresponsiveNodes = nodes - stored.size();
         Optional<String> ahead = ranking.stream()
-                .filter(claimant -> !claimant.equals(identity))
+                .filter(claimant -> !claimant.equals(ownIdentity))
                 .findFirst()
                 .filter(other -> other.equals(ranking.getFirst())
                         || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
         Set<String> losers = ahead.isPresent()
                 ? Set.of()
                 : Stream.concat(Stream.of(NO_IDENTITY), stored.stream()).collect(Collectors.toUnmodifiableSet());
-        return new ClusterNameClaim(identity, withQuorum.isPresent(), known, ahead, losers);
+        return new ClusterNameClaim(ownIdentity, withQuorum.isPresent(), known, ahead, losers);
     }
 
-    private boolean isValidClaimant(String claimant, String replaces) {
-        return claimant.equals(identity) || !(claimant.equals(NO_IDENTITY) || claimant.equals(replaces));
+    private boolean isEligibleOwner(String claimant, String replaces) {
+        return claimant.equals(ownIdentity) || !(claimant.equals(NO_IDENTITY) || claimant.equals(replaces));
     }
 }

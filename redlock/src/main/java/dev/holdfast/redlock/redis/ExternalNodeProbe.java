@@ -30,8 +30,8 @@ final class ExternalNodeProbe implements AutoCloseable {
     private static final long CALL_TIMEOUT_NANOS = Duration.ofSeconds(3).toNanos();
 
     // The script's replies to a membership change.
-    private static final Long REPLY_CHANGED = 1L;
-    private static final Long REPLY_IN_USE = 2L;
+    private static final Long REPLY_MEMBERSHIP_CHANGED = 1L;
+    private static final Long REPLY_SERVER_STILL_IN_USE = 2L;
 
     private final int nodeCount;
     private final Optional<NodeResolver> resolver;
@@ -43,7 +43,7 @@ final class ExternalNodeProbe implements AutoCloseable {
     private volatile Optional<FailureCause> failureCause = Optional.empty();
 
     /** The id of the server's data (its generation) at the last probe; empty if the server was not allowed to vote. */
-    private Optional<String> votingGeneration = Optional.empty();
+    private Optional<String> lastProbedDataGeneration = Optional.empty();
 
     private volatile @Nullable PreviousServer previousServer;
 
@@ -72,20 +72,20 @@ final class ExternalNodeProbe implements AutoCloseable {
         try {
             if (look.afresh()) {
                 connect();
-                if (votingGeneration.isEmpty() && !reachesTheSameServerAgain()) {
+                if (lastProbedDataGeneration.isEmpty() && !reachesTheSameServerAgain()) {
                     failureCause = Optional.of(FailureCause.SEVERAL_SERVERS);
                     return Sight.refused(handshake.runId(), new Reply.NoVote(Sights.SEVERAL_SERVERS));
                 }
             }
             List<?> answer = (List<?>) callScript(connection, sendSource -> scripts.encodeProbe(look, sendSource));
             Sight sight = Replies.parseProbeReply(handshake.runId(), answer, nodeCount);
-            votingGeneration = sight.status() instanceof Reply.Admitted admitted
+            lastProbedDataGeneration = sight.status() instanceof Reply.Admitted admitted
                     ? Optional.of(admitted.generation())
                     : Optional.empty();
-            expelPreviousServer();
+            revokeVoteOfPreviousServer();
             boolean isRefused = sight.status() instanceof Reply.Admitted
                     && handshake
-                            .validateMarker(AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
+                            .validateAdmissionMarker(AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
                             .isEmpty();
             return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.noVoteReason())) : sight;
         } catch (RuntimeException e) {
@@ -103,7 +103,7 @@ final class ExternalNodeProbe implements AutoCloseable {
     synchronized boolean changeMembership(Change change) {
         try {
             return callScript(connection, sendSource -> scripts.encodeMembershipChange(change, sendSource))
-                    .equals(REPLY_CHANGED);
+                    .equals(REPLY_MEMBERSHIP_CHANGED);
         } catch (RuntimeException _) {
             disconnect(); // The next probe reports the reason.
             return false;
@@ -123,13 +123,13 @@ final class ExternalNodeProbe implements AutoCloseable {
 
     private void connect() {
         NodeConnection before = connection;
-        if (before != null && votingGeneration.isPresent()) {
+        if (before != null && lastProbedDataGeneration.isPresent()) {
             disconnectPreviousServer();
-            previousServer = new PreviousServer(before, handshake.runId(), votingGeneration.get());
+            previousServer = new PreviousServer(before, handshake.runId(), lastProbedDataGeneration.get());
             connection = null;
         }
         disconnect();
-        connection = handshake.open(resolver);
+        connection = handshake.openConnection(resolver);
         runWithTimeout(connection, open -> {
             handshake.checkServer(open);
             return open;
@@ -141,7 +141,7 @@ final class ExternalNodeProbe implements AutoCloseable {
      * server. Otherwise it would vote again at once if the address moved back to it. A majority of such old servers
      * could then grant locks as a second, independent node set.
      */
-    private void expelPreviousServer() {
+    private void revokeVoteOfPreviousServer() {
         PreviousServer previous = previousServer;
         if (previous == null) {
             return;
@@ -150,7 +150,7 @@ final class ExternalNodeProbe implements AutoCloseable {
             Change expel = new Change.Expel(previous.generation);
             if (previous.runId.equals(handshake.runId())
                     || !callScript(previous.connection, sendSource -> scripts.encodeMembershipChange(expel, sendSource))
-                            .equals(REPLY_IN_USE)) {
+                            .equals(REPLY_SERVER_STILL_IN_USE)) {
                 disconnectPreviousServer();
             }
         } catch (RuntimeException _) {
@@ -174,7 +174,7 @@ final class ExternalNodeProbe implements AutoCloseable {
             try {
                 return open.call(command.apply(false));
             } catch (JedisDataException e) {
-                if (!Failures.isNoScript(e)) {
+                if (!Failures.isNoScriptError(e)) {
                     throw e;
                 }
                 return open.call(command.apply(true));

@@ -35,7 +35,7 @@ final class Failures {
             "it is out of memory; it renews and releases leases, but grants no locks";
 
     /** The known prefixes of Redis error replies, each with its explanation. The first match wins. */
-    private static final List<Map.Entry<String, String>> KNOWN_ERROR_PREFIXES = List.of(
+    private static final List<Map.Entry<String, String>> EXPLANATIONS_BY_ERROR_PREFIX = List.of(
             Map.entry("NOAUTH", "it needs a password"),
             Map.entry("WRONGPASS", "check the user and the password"),
             Map.entry("NOPERM", "the user lacks a right; see ACL LOG on the Redis node"),
@@ -61,7 +61,7 @@ final class Failures {
             Map.entry("ERR the texts are too long", "the functions refuse the call"),
             Map.entry("ERR", "it refused a command; see INFO errorstats on the Redis node"));
 
-    private static final Set<String> PASSWORD_ERRORS = Set.of("NOAUTH", "WRONGPASS");
+    private static final Set<String> PASSWORD_ERROR_PREFIXES = Set.of("NOAUTH", "WRONGPASS");
 
     private static final int MAX_REASON_CHARS = 200;
 
@@ -95,7 +95,7 @@ final class Failures {
 
     private Failures() {}
 
-    static boolean isNoScript(JedisDataException e) {
+    static boolean isNoScriptError(JedisDataException e) {
         return message(e).startsWith("NOSCRIPT");
     }
 
@@ -178,13 +178,13 @@ final class Failures {
      * responses of other services in the network.
      */
     private static Failure fromErrorReply(String line) {
-        return KNOWN_ERROR_PREFIXES.stream()
+        return EXPLANATIONS_BY_ERROR_PREFIX.stream()
                 .filter(known -> line.equals(known.getKey()) || line.startsWith(known.getKey() + ' '))
                 .findFirst()
                 .map(known -> new Failure(
                         known.getKey() + ": " + known.getValue(),
                         Optional.of(FailureCause.PASSWORD_REFUSED)
-                                .filter(_ -> PASSWORD_ERRORS.contains(known.getKey()))))
+                                .filter(_ -> PASSWORD_ERROR_PREFIXES.contains(known.getKey()))))
                 .orElseGet(() -> new Failure(NOT_REDIS_MESSAGE));
     }
 

@@ -42,7 +42,7 @@ public final class Functions {
             new String(Scripts.sha1Hex(LIBRARY_TEMPLATE.getBytes(UTF_8)), US_ASCII).substring(0, 8);
 
     /** The source code of this version's function library. */
-    static final String CURRENT_LIBRARY = LIBRARY_HEADER_PREFIX + "holdfast_" + VERSION_HASH + "\n"
+    static final String CURRENT_LIBRARY_SOURCE = LIBRARY_HEADER_PREFIX + "holdfast_" + VERSION_HASH + "\n"
             + LIBRARY_TEMPLATE.replace("VERSION", VERSION_HASH);
 
     private Functions() {}
@@ -56,10 +56,10 @@ public final class Functions {
      */
     public static byte[] file(byte[] present) {
         List<String> libraries = new ArrayList<>(parseLibraries(present));
-        if (libraries.contains(CURRENT_LIBRARY)) {
+        if (libraries.contains(CURRENT_LIBRARY_SOURCE)) {
             return present;
         }
-        libraries.add(CURRENT_LIBRARY);
+        libraries.add(CURRENT_LIBRARY_SOURCE);
         return toRdbFile(libraries);
     }
 
@@ -117,7 +117,7 @@ public final class Functions {
     static void loadMissingLibraries(NodeConnection connection, List<String> libraries) {
         for (String library : libraries) {
             String name = library.substring(LIBRARY_HEADER_PREFIX.length(), library.indexOf('\n'));
-            connection.write(new CommandArguments(Command.FUNCTION)
+            connection.bufferCommand(new CommandArguments(Command.FUNCTION)
                     .add(Keyword.LIST)
                     .add("LIBRARYNAME")
                     .add(name));
@@ -129,7 +129,7 @@ public final class Functions {
                 throw refused;
             }
             if (found.get(i) instanceof List<?> present && present.isEmpty()) {
-                connection.write(new CommandArguments(Command.FUNCTION)
+                connection.bufferCommand(new CommandArguments(Command.FUNCTION)
                         .add(Keyword.LOAD)
                         .add(Keyword.REPLACE)
                         .add(libraries.get(i)));

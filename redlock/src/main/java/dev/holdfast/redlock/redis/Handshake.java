@@ -31,7 +31,7 @@ final class Handshake {
         this.scripts = new Scripts(set, nodeIndex);
     }
 
-    NodeConnection open(Optional<NodeResolver> resolver) {
+    NodeConnection openConnection(Optional<NodeResolver> resolver) {
         return NodeConnection.open(set.nodes().get(nodeIndex), set.security(), resolver);
     }
 
@@ -60,7 +60,7 @@ final class Handshake {
     Optional<AdmissionMarker> perform(NodeConnection connection) {
         List<?> status = checkAndReadStatus(connection);
         return switch (Replies.stringAt(status, 0)) {
-            case "ADMITTED" -> validateMarker(AdmissionMarker.parse(Replies.stringAt(status, 4)));
+            case "ADMITTED" -> validateAdmissionMarker(AdmissionMarker.parse(Replies.stringAt(status, 4)));
             case "FORGOTTEN" -> {
                 noVoteReason = QUARANTINED_MESSAGE;
                 yield Optional.empty();
@@ -101,7 +101,7 @@ final class Handshake {
      * process, and has the set's maximum lease duration. Otherwise it records why the node may not vote, and returns
      * empty.
      */
-    Optional<AdmissionMarker> validateMarker(AdmissionMarker marker) {
+    Optional<AdmissionMarker> validateAdmissionMarker(AdmissionMarker marker) {
         long longest = set.maxLease().toMillis();
         if (!marker.nodeId().equals(set.nodeId(nodeIndex)) || !marker.runId().equals(runId)) {
             noVoteReason = QUARANTINED_MESSAGE;
@@ -176,11 +176,11 @@ final class Handshake {
      * @param text the marker as it is stored. Lock requests carry it, and fail unless the node has exactly this marker
      * @param nodeId the node set's uid and the node index
      * @param runId the {@code run_id} of the server process that may vote
-     * @param tokenFloor the lower limit of the fencing tokens that the node grants
+     * @param minFencingToken the lower limit of the fencing tokens that the node grants
      * @param generation identifies the node's data, and changes when the node may vote again after a data loss
      */
     record AdmissionMarker(
-            String text, String nodeId, String runId, String generation, String tokenFloor, long maxLeaseMillis) {
+            String text, String nodeId, String runId, String generation, String minFencingToken, long maxLeaseMillis) {
 
         private static final int FIELD_COUNT = 6;
 

@@ -65,7 +65,7 @@ public final class KeptKeys {
             int node,
             NodeConnection target) {
         String state = Handshake.parseInfo(target.info()).getOrDefault("run_id", "") + ' ' + states;
-        if (target.call(command(Command.GET, set.keys().lastCopyKey())) instanceof byte[] known
+        if (target.call(command(Command.GET, set.keys().keptKeysCopiedKey())) instanceof byte[] known
                 && new String(known, UTF_8).equals(state)) {
             return true;
         }
@@ -81,8 +81,8 @@ public final class KeptKeys {
         }
         // The user of an external node may lack the permission to SCAN. Record the copy as done then, because retries
         // would fill the server's ACL LOG.
-        if (isComplete || (set.external() && !mayScan(target))) {
-            target.call(command(Command.SET, set.keys().lastCopyKey(), state));
+        if (isComplete || (set.external() && !hasScanPermission(target))) {
+            target.call(command(Command.SET, set.keys().keptKeysCopiedKey(), state));
         }
         return isComplete;
     }
@@ -109,7 +109,7 @@ public final class KeptKeys {
         return true;
     }
 
-    private static boolean mayScan(NodeConnection node) {
+    private static boolean hasScanPermission(NodeConnection node) {
         try {
             node.call(command(Command.SCAN, "0", "MATCH", "holdfast:", "COUNT", "1"));
             return true;

@@ -53,7 +53,7 @@ public final class LockBar {
      * The fraction of its lease after which a holder that has not renewed is replaced by the pause marker. It is above
      * a third, when a live holder renews. It is below one, when a waiter would take the lock over.
      */
-    private static final double OVERDUE_LEASE_FRACTION = 0.75;
+    private static final double RENEWAL_OVERDUE_LEASE_FRACTION = 0.75;
 
     /**
      * The number of slots that get a pause marker in a sharded lock. Other locks get markers only in their
@@ -63,11 +63,11 @@ public final class LockBar {
 
     private final String lock;
     private final int slotCount;
-    private final String successor;
+    private final String releaseSuccessorName;
     private final Environment environment;
     private List<Map<Integer, SlotObservation>> observationsByNode = List.of();
     private Set<Integer> heldSlots = Set.of();
-    private boolean wasPaused;
+    private boolean wasFullyPausedAtLastCheck;
 
     /**
      * Prepares to pause a lock without shards.
@@ -89,7 +89,7 @@ public final class LockBar {
     private LockBar(String lock, int slots, String successor, Environment environment) {
         this.slotCount = slots;
         this.lock = lock;
-        this.successor = successor;
+        this.releaseSuccessorName = successor;
         this.environment = environment;
     }
 
@@ -144,12 +144,12 @@ public final class LockBar {
         List<Outcome<NodeObservation>> outcomes = SharedNodes.callEachNode(set, resolver, (node, connection) -> {
             PauseScript script = new PauseScript(set, node, connection, lock);
             Map<Integer, SlotObservation> known = node < before.size() ? before.get(node) : Map.of();
-            NodeObservation nodeObservation = advanceNode(script, successor, known, spared, mayDisplace);
+            NodeObservation nodeObservation = advancePauseOnNode(script, releaseSuccessorName, known, spared, mayDisplace);
             while (nodeObservation.pauseState.unpausedSlots().values().stream().anyMatch(UnpausedSlot::isHeld)
                     && environment.now().mostSince(began) < watchFor.toNanos()
                     && !Thread.currentThread().isInterrupted()) {
                 LockSupport.parkNanos(RELEASE_POLL_INTERVAL_NANOS);
-                nodeObservation = advanceNode(script, "", nodeObservation.slotObservations, spared, mayDisplace);
+                nodeObservation = advancePauseOnNode(script, "", nodeObservation.slotObservations, spared, mayDisplace);
             }
             return nodeObservation;
         });
@@ -159,7 +159,7 @@ public final class LockBar {
                         : Map.<Integer, SlotObservation>of())
                 .toList();
         Survey survey = summarizeOutcomes(set, outcomes);
-        wasPaused = survey.isBarred;
+        wasFullyPausedAtLastCheck = survey.isBarred;
         heldSlots = survey.leases.stream()
                 .filter(lease -> !lease.isDisplaced)
                 .map(Remaining::slot)
@@ -167,7 +167,7 @@ public final class LockBar {
         return survey;
     }
 
-    private NodeObservation advanceNode(
+    private NodeObservation advancePauseOnNode(
             PauseScript script,
             String queueAs,
             Map<Integer, SlotObservation> known,
@@ -178,10 +178,10 @@ public final class LockBar {
                 slotCount,
                 queueAs,
                 slot -> Optional.ofNullable(known.get(slot))
-                        .flatMap(at -> nextStep(at, sent, mayDisplace))
+                        .flatMap(at -> nextScriptStep(at, sent, mayDisplace))
                         .orElse(
                                 spared.contains(slot)
-                                        ? PauseScript.STEP_PAUSE_UNLESS_MISSING
+                                        ? PauseScript.STEP_PAUSE_IF_ENTRY_EXISTS
                                         : PauseScript.STEP_PAUSE));
         // Time an unchanged lease from the arrival of the response, as waiters do, so that its age is never
         // overestimated.
@@ -195,13 +195,13 @@ public final class LockBar {
         return new NodeObservation(nodePauseState, updated);
     }
 
-    private static Optional<String> nextStep(SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
+    private static Optional<String> nextScriptStep(SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
         double elapsedLeases = now.leastSince(observation.unchangedSince) / (observation.slot.leaseMillis() * 1e6);
-        if (observation.slot.isDisplaced()) {
+        if (observation.slot.isReplacedByPauseMarker()) {
             return elapsedLeases >= 1 ? Optional.of(observation.slot.leaseRecord()) : Optional.empty();
         }
         return observation.slot.isHeld()
-                        && (elapsedLeases >= OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
+                        && (elapsedLeases >= RENEWAL_OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
                 ? Optional.of(observation.slot.attemptId())
                 : Optional.empty();
     }
@@ -214,7 +214,7 @@ public final class LockBar {
         // An external server may vote only if the other nodes list it as a member of the set. Checking that opens many
         // connections, so skip the check once the lock has been confirmed as paused.
         List<NodeStatus> external = set.external()
-                        && !wasPaused
+                        && !wasFullyPausedAtLastCheck
                         && observationsByNode.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)
                 ? NodeSetAdmin.inspect(set)
                 : List.of();
@@ -224,7 +224,7 @@ public final class LockBar {
             boolean isRecorded = external.isEmpty() || external.get(node).state() == NodeStatus.State.VOTING;
             switch (outcomes.get(node)) {
                 case Outcome.Done<NodeObservation>(var nodeObservation)
-                when nodeObservation.pauseState.isVoting() && isRecorded -> voting.add(nodeObservation.pauseState);
+                when nodeObservation.pauseState.mayVote() && isRecorded -> voting.add(nodeObservation.pauseState);
                 case Outcome.Done<NodeObservation> _ -> faults.add(set.nodes().get(node) + ": it does not vote yet");
                 case Outcome.Failed<NodeObservation>(var reason) ->
                     faults.add(set.nodes().get(node) + ": " + reason);
@@ -255,7 +255,7 @@ public final class LockBar {
                 .filter(open -> !open.attemptId().isEmpty())
                 .forEach(open -> byAttempt.merge(
                         open.attemptId(),
-                        new Remaining(slot, holderName(open), open.token(), open.isDisplaced()),
+                        new Remaining(slot, holderName(open), open.token(), open.isReplacedByPauseMarker()),
                         (one, other) -> new Remaining(
                                 slot,
                                 one.holder,

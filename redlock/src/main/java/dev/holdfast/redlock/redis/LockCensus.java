@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  */
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
 
-    private static final Pattern HELD_ENTRY_PATTERN = Pattern.compile(
+    private static final Pattern HELD_LOCK_ENTRY_PATTERN = Pattern.compile(
             "(?<number>\\d{16}) (?<attempt>[^~ @]+@(?<holder>\\S{1,317})) (?<operation>\\d{1,18}) (?<lease>\\d{1,9}) .*");
     private static final Pattern WAITER_PATTERN = Pattern.compile("(?<place>\\d{16})\\.[^@]+@(?<name>\\S{1,317})");
 
@@ -60,7 +60,7 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
 
     private static Optional<ShownLease> lease(List<StoredLockState> nodes, int quorum) {
         return nodes.stream()
-                .map(node -> HELD_ENTRY_PATTERN.matcher(node.entry))
+                .map(node -> HELD_LOCK_ENTRY_PATTERN.matcher(node.entry))
                 .filter(Matcher::matches)
                 .collect(Collectors.groupingBy(entry -> entry.group("attempt")))
                 .values()

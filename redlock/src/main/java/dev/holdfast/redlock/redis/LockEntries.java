@@ -37,10 +37,10 @@ public final class LockEntries {
     private static final int MAX_VALUE_BYTES = 1024;
 
     /** Matches a lock's entry. The comment at the top of {@code lock.lua} explains its fields. */
-    private static final Pattern ENTRY_PATTERN =
+    private static final Pattern LOCK_ENTRY_PATTERN =
             Pattern.compile("(?<number>\\d{16}) (?<holder>\\S+) \\d+ \\d+ \\d (?<owner>\\S+)");
 
-    private final int quorum;
+    private final int quorumSize;
 
     /**
      * The lock entries, by node index, then by node set uid, then by Redis key. A node has no map for a set on which it
@@ -49,7 +49,7 @@ public final class LockEntries {
     private final List<Map<String, Map<String, String>>> entriesByNode;
 
     private LockEntries(int quorum, List<Map<String, Map<String, String>>> nodes) {
-        this.quorum = quorum;
+        this.quorumSize = quorum;
         this.entriesByNode = nodes;
     }
 
@@ -151,7 +151,7 @@ public final class LockEntries {
             List<?> replies;
             if (truncateValues) {
                 some.forEach(key ->
-                        connection.write(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
+                        connection.bufferCommand(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
                 replies = connection.getMany(some.size());
             } else {
                 replies = (List<?>) connection.call(command(Command.MGET, some.toArray(String[]::new)));
@@ -175,7 +175,7 @@ public final class LockEntries {
      * about the set.
      */
     public boolean hasQuorum(String uid) {
-        return entriesByNode.stream().filter(node -> node.containsKey(uid)).count() >= quorum;
+        return entriesByNode.stream().filter(node -> node.containsKey(uid)).count() >= quorumSize;
     }
 
     /** The lease of this slot that a quorum of Redis nodes has, if any. Its holder may have crashed. */
@@ -183,7 +183,7 @@ public final class LockEntries {
         List<StoredLockState> stored = entriesOfSlot(uid, lock, slot)
                 .map(text -> new StoredLockState(text, List.of(), Set.of(), 0))
                 .toList();
-        return LockCensus.of(stored, quorum).lease();
+        return LockCensus.of(stored, quorumSize).lease();
     }
 
     /**
@@ -196,13 +196,13 @@ public final class LockEntries {
      */
     public boolean hasEnded(String uid, String lock, int slot, String holder, long token) {
         List<Matcher> entries = entriesOfSlot(uid, lock, slot)
-                .map(ENTRY_PATTERN::matcher)
+                .map(LOCK_ENTRY_PATTERN::matcher)
                 .filter(Matcher::matches)
                 .toList();
         if (entries.stream()
                         .filter(entry -> provesLeaseEnded(entry, holder, token))
                         .count()
-                >= quorum) {
+                >= quorumSize) {
             return true;
         }
         // The lease has also ended if the same process has acquired the lock again. That is proven only if a quorum
@@ -212,7 +212,7 @@ public final class LockEntries {
                 .collect(Collectors.groupingBy(entry -> entry.group("holder"), Collectors.counting()))
                 .values()
                 .stream()
-                .anyMatch(count -> count >= quorum);
+                .anyMatch(count -> count >= quorumSize);
     }
 
     /**

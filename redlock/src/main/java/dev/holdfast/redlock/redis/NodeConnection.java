@@ -77,7 +77,7 @@ final class NodeConnection extends Connection {
     private final AtomicBoolean isWriteCheckScheduled = new AtomicBoolean();
 
     /** Whether the reader thread has received bytes, and has not yet returned to the socket for more. */
-    private volatile boolean isDispatching;
+    private volatile boolean isReaderProcessingBytes;
 
     private boolean isInitialized;
 
@@ -85,7 +85,7 @@ final class NodeConnection extends Connection {
         super(() -> plaintextSocket);
         this.tcpSocket = tcpSocket;
         this.replyStream = new RedisInputStream(
-                new ReplyLimitingInputStream(new DispatchTracker(plaintextSocket.getInputStream())));
+                new ReplyLimitingInputStream(new ReaderActivityTrackingStream(plaintextSocket.getInputStream())));
     }
 
     /** Connects and authenticates, using the system's DNS resolver. */
@@ -256,7 +256,7 @@ final class NodeConnection extends Connection {
      * @param onPush receives each RESP3 push message
      * @param onFailure receives the reason for which the connection has failed, which can be any exception
      */
-    void listen(
+    void startReaderThread(
             Thread.Builder reader, Consumer<Object> onReply, Consumer<List<?>> onPush, Consumer<Throwable> onFailure) {
         try {
             if (replyStream.available() > 0) {
@@ -297,7 +297,7 @@ final class NodeConnection extends Connection {
     /** Whether bytes have arrived that the reader thread has not dispatched yet. Any thread may call this. */
     boolean hasUnreadBytes() {
         try {
-            return tcpSocket.getInputStream().available() > 0 || isDispatching;
+            return tcpSocket.getInputStream().available() > 0 || isReaderProcessingBytes;
         } catch (IOException _) {
             return false;
         }
@@ -334,7 +334,7 @@ final class NodeConnection extends Connection {
     }
 
     /** Buffers a command until the next flush or read. */
-    void write(CommandArguments command) {
+    void bufferCommand(CommandArguments command) {
         sendCommand(command);
     }
 
@@ -411,17 +411,17 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Clears {@link #isDispatching} while a read waits for the socket, and sets it when the read returns. */
-    private final class DispatchTracker extends FilterInputStream {
-        DispatchTracker(InputStream in) {
+    /** Clears {@link #isReaderProcessingBytes} while a read waits for the socket, and sets it when the read returns. */
+    private final class ReaderActivityTrackingStream extends FilterInputStream {
+        ReaderActivityTrackingStream(InputStream in) {
             super(in);
         }
 
         @Override
         public int read(byte[] bytes, int offset, int length) throws IOException {
-            isDispatching = false;
+            isReaderProcessingBytes = false;
             int count = super.read(bytes, offset, length);
-            isDispatching = true;
+            isReaderProcessingBytes = true;
             return count;
         }
     }

@@ -85,12 +85,12 @@ final class NodeKeys {
      * The key in which {@link KeptKeys} records that it has copied the {@code keepFor} entries to this Redis node, so
      * that it does not repeat the copy.
      */
-    String lastCopyKey() {
+    String keptKeysCopiedKey() {
         return prefix + "copied";
     }
 
     /** The key of the version number that {@link SharedNodes#raiseVersion} stores. */
-    String versionKey() {
+    String operatorStateVersionKey() {
         return prefix + "version";
     }
 }

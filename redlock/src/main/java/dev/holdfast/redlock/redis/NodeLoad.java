@@ -34,10 +34,10 @@ public final class NodeLoad implements AutoCloseable {
      * low so that a set is marked as over its quota long before the Redis node is full. An unmarked set could use up
      * the extra memory above {@code maxmemory}, which is meant for the other sets, before the next check.
      */
-    private static final double QUOTA_CHECK_MEMORY_FRACTION = 0.5;
+    private static final double MIN_MEMORY_FRACTION_FOR_QUOTA_CHECK = 0.5;
 
-    private static final double SET_QUOTA_MEMORY_FRACTION = 0.2;
-    private static final double FULL_MEMORY_FRACTION = 0.98;
+    private static final double PER_NODE_SET_QUOTA_FRACTION = 0.2;
+    private static final double NODE_FULL_MEMORY_FRACTION = 0.98;
 
     /**
      * The memory use, as a fraction of {@code maxmemory}, at which no node set can acquire locks any more. Sets within
@@ -48,7 +48,7 @@ public final class NodeLoad implements AutoCloseable {
 
     private static final int MAX_SAMPLED_KEYS = 20_000;
 
-    private final Map<Integer, NodeConnection> connections = new ConcurrentHashMap<>();
+    private final Map<Integer, NodeConnection> connectionsByNodeIndex = new ConcurrentHashMap<>();
 
     /**
      * The memory and connection pressure on one Redis node.
@@ -94,11 +94,11 @@ public final class NodeLoad implements AutoCloseable {
 
     private Load check(NodeSet nodes, Optional<NodeResolver> resolver, int node) {
         NodeConnection connection = Objects.requireNonNullElseGet(
-                connections.remove(node),
+                connectionsByNodeIndex.remove(node),
                 () -> NodeConnection.open(nodes.nodes().get(node), nodes.security(), resolver));
         try {
             Load load = check(connection);
-            connections.put(node, connection);
+            connectionsByNodeIndex.put(node, connection);
             return load;
         } catch (RuntimeException e) {
             connection.abort();
@@ -111,9 +111,9 @@ public final class NodeLoad implements AutoCloseable {
         ToLongFunction<String> number = name -> Long.parseLong(info.getOrDefault(name, "0"));
         long limit = number.applyAsLong("maxmemory");
         double used = limit == 0 ? 0 : (double) number.applyAsLong("used_memory") / limit;
-        Set<String> overQuota = used < QUOTA_CHECK_MEMORY_FRACTION
+        Set<String> overQuota = used < MIN_MEMORY_FRACTION_FOR_QUOTA_CHECK
                 ? Set.of()
-                : findSetsLargerThan(SET_QUOTA_MEMORY_FRACTION * limit, connection);
+                : findSetsLargerThan(PER_NODE_SET_QUOTA_FRACTION * limit, connection);
         overQuota.forEach(uid -> connection.call(command(
                 Command.EVAL,
                 MARK_OVER_QUOTA_SCRIPT,
@@ -126,7 +126,7 @@ public final class NodeLoad implements AutoCloseable {
                 number.applyAsLong("maxclients"),
                 number.applyAsLong("total_connections_received"));
         return new Load(
-                used >= FULL_MEMORY_FRACTION,
+                used >= NODE_FULL_MEMORY_FRACTION,
                 used >= RESERVE_EXHAUSTED_MEMORY_FRACTION,
                 overQuota,
                 clients.isNearConnectionLimit(),
@@ -159,6 +159,6 @@ public final class NodeLoad implements AutoCloseable {
 
     @Override
     public void close() {
-        connections.values().forEach(NodeConnection::abort);
+        connectionsByNodeIndex.values().forEach(NodeConnection::abort);
     }
 }

@@ -34,15 +34,15 @@ public final class NodeResolver {
      */
     private static final int MAX_REMEMBERED_FAILURES = 4096;
 
-    private final Function<String, Optional<InetAddress>> knownAddress;
-    private final boolean areAllNodesServices;
+    private final Function<String, Optional<InetAddress>> knownAddressForHost;
+    private final boolean areAllNodesKubernetesServices;
     private final ClusterDomain domain;
     private final Dns dns;
-    private final Duration timeout;
+    private final Duration dnsTimeout;
 
     // Both maps are keyed by host name.
-    private final Map<String, Lookup> lookupsInFlight = new HashMap<>();
-    private final LinkedHashMap<String, LookupFailure> lastFailures = new LinkedHashMap<>();
+    private final Map<String, Lookup> lookupInFlightByHost = new HashMap<>();
+    private final LinkedHashMap<String, LookupFailure> lastFailureByHost = new LinkedHashMap<>();
 
     interface Dns {
         InetAddress[] lookUp(String name) throws UnknownHostException;
@@ -105,15 +105,15 @@ public final class NodeResolver {
 
     NodeResolver(
             Function<String, Optional<InetAddress>> knownAddress,
-            boolean areAllNodesServices,
+            boolean areAllNodesKubernetesServices,
             ClusterDomain domain,
             Dns dns,
             Duration timeout) {
-        this.knownAddress = knownAddress;
-        this.areAllNodesServices = areAllNodesServices;
+        this.knownAddressForHost = knownAddress;
+        this.areAllNodesKubernetesServices = areAllNodesKubernetesServices;
         this.domain = domain;
         this.dns = dns;
-        this.timeout = timeout;
+        this.dnsTimeout = timeout;
     }
 
     /**
@@ -127,7 +127,7 @@ public final class NodeResolver {
         List<InetAddress> addresses = lookup.response.getNow(null);
         if (addresses == null) {
             Optional<InetAddress> known =
-                    knownAddress.apply(node.host()).filter(it -> !isAddressRevoked(nameOfAddress, it));
+                    knownAddressForHost.apply(node.host()).filter(it -> !isAddressRevoked(nameOfAddress, it));
             if (known.isEmpty()) {
                 lookup.isBlockingCaller = true;
                 addresses = lookup.response.join();
@@ -143,13 +143,13 @@ public final class NodeResolver {
 
     /** Whether an attempt to connect to this node is blocked on an overdue DNS response. */
     synchronized boolean isBlockedOnDns(NodeSet.Endpoint node) {
-        Lookup ofHost = lookupsInFlight.get(node.host());
-        Lookup ofFallback = node.fallbackHost().map(lookupsInFlight::get).orElse(null);
+        Lookup ofHost = lookupInFlightByHost.get(node.host());
+        Lookup ofFallback = node.fallbackHost().map(lookupInFlightByHost::get).orElse(null);
         return (ofHost != null && ofHost.isBlockingCaller) || (ofFallback != null && ofFallback.isBlockingCaller);
     }
 
     private synchronized boolean isAddressRevoked(String name, InetAddress address) {
-        LookupFailure last = lastFailures.get(name);
+        LookupFailure last = lastFailureByHost.get(name);
         return last != null && last.revokedAddress.equals(Optional.of(address));
     }
 
@@ -158,8 +158,8 @@ public final class NodeResolver {
      * and can take a minute.
      */
     private synchronized Lookup startOrJoinLookup(NodeSet.Endpoint node, String name) {
-        return lookupsInFlight.computeIfAbsent(name, _ -> {
-            Lookup lookup = new Lookup(timeout);
+        return lookupInFlightByHost.computeIfAbsent(name, _ -> {
+            Lookup lookup = new Lookup(dnsTimeout);
             Thread.ofPlatform().daemon().name("holdfast-dns").start(() -> runLookup(lookup, node, name));
             return lookup;
         });
@@ -170,17 +170,17 @@ public final class NodeResolver {
         try {
             // Append the cluster's DNS domain only to the names of Kubernetes Services. The name of an external Redis
             // node is used as its user wrote it.
-            boolean isService = areAllNodesServices
+            boolean isService = areAllNodesKubernetesServices
                     || node.fallbackHost().isPresent()
-                    || knownAddress.apply(node.host()).isPresent();
+                    || knownAddressForHost.apply(node.host()).isPresent();
             response = queryDns(name, isService ? domain.qualify(name) : name);
             boolean isDenied = response != null
                     && response.isEmpty()
                     && name.equals(node.fallbackHost().orElse(node.host()));
-            recordLookupResult(name, response == null, isDenied ? knownAddress.apply(node.host()) : Optional.empty());
+            recordLookupResult(name, response == null, isDenied ? knownAddressForHost.apply(node.host()) : Optional.empty());
         } finally {
             synchronized (this) {
-                lookupsInFlight.remove(name);
+                lookupInFlightByHost.remove(name);
             }
             lookup.response.complete(response);
         }
@@ -200,7 +200,7 @@ public final class NodeResolver {
      * cache repeats the last result.
      */
     private synchronized boolean hadNoResponse(String name, String query, String message) {
-        LookupFailure last = lastFailures.get(name);
+        LookupFailure last = lastFailureByHost.get(name);
         boolean isFromJavasCache = message.equals(query);
         return isFromJavasCache
                 ? last != null && last.hadNoResponse
@@ -209,14 +209,14 @@ public final class NodeResolver {
 
     private synchronized void recordLookupResult(
             String name, boolean hadNoResponse, Optional<InetAddress> revokedAddress) {
-        LookupFailure last = lastFailures.remove(name);
+        LookupFailure last = lastFailureByHost.remove(name);
         if (hadNoResponse) {
-            lastFailures.put(name, new LookupFailure(true, last == null ? Optional.empty() : last.revokedAddress));
+            lastFailureByHost.put(name, new LookupFailure(true, last == null ? Optional.empty() : last.revokedAddress));
         } else if (revokedAddress.isPresent()) {
-            lastFailures.put(name, new LookupFailure(false, revokedAddress));
+            lastFailureByHost.put(name, new LookupFailure(false, revokedAddress));
         }
-        if (lastFailures.size() > MAX_REMEMBERED_FAILURES) {
-            lastFailures.pollFirstEntry();
+        if (lastFailureByHost.size() > MAX_REMEMBERED_FAILURES) {
+            lastFailureByHost.pollFirstEntry();
         }
     }
 }

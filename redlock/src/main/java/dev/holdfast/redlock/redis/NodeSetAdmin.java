@@ -60,9 +60,9 @@ public final class NodeSetAdmin {
             List<Request.Admit> requests = new ArrayList<>();
             for (; node < nodes; node++) {
                 Handshake handshake = new Handshake(set, node);
-                NodeConnection connection = handshake.open(resolver);
+                NodeConnection connection = handshake.openConnection(resolver);
                 connections.add(connection);
-                requests.add(admitRequest(set, handshake.checkAndReadStatus(connection), floor));
+                requests.add(buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
             }
             for (node = 0; node < nodes; node++) {
                 List<?> answer = new Handshake(set, node).sendNodeRequest(connections.get(node), requests.get(node));
@@ -79,7 +79,7 @@ public final class NodeSetAdmin {
         }
     }
 
-    static Request.Admit admitRequest(NodeSet set, List<?> status, long floor) {
+    static Request.Admit buildFreshNodeAdmitRequest(NodeSet set, List<?> status, long floor) {
         if (!Replies.stringAt(status, 0).equals("FORGOTTEN")
                 || !Replies.stringAt(status, 3).isEmpty()) {
             throw new IllegalStateException(
@@ -101,7 +101,7 @@ public final class NodeSetAdmin {
                 set,
                 Optional.empty(),
                 (_, connection) -> {
-                    Functions.loadMissingLibraries(connection, List.of(Functions.CURRENT_LIBRARY));
+                    Functions.loadMissingLibraries(connection, List.of(Functions.CURRENT_LIBRARY_SOURCE));
                     return "";
                 },
                 (node, reason) -> "Redis node " + set.nodes().get(node) + " of set " + set.name() + ": " + reason);

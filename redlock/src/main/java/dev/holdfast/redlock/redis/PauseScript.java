@@ -21,7 +21,7 @@ final class PauseScript {
      * stored for the slot. It is for slots that are still held, so that a node that has lost its data keeps accepting
      * the holder's renewals.
      */
-    static final String STEP_PAUSE_UNLESS_MISSING = "spare";
+    static final String STEP_PAUSE_IF_ENTRY_EXISTS = "spare";
 
     static final String STEP_LIFT_PAUSE = "lift";
 
@@ -30,7 +30,7 @@ final class PauseScript {
     private final NodeSet set;
     private final NodeConnection connection;
     private final String lock;
-    private final String expectedMarkerPrefix;
+    private final String expectedAdmissionMarkerPrefix;
 
     /**
      * Checks the server behind the connection, and prepares calls for one lock.
@@ -43,7 +43,7 @@ final class PauseScript {
         this.set = set;
         this.connection = connection;
         this.lock = lock;
-        this.expectedMarkerPrefix = set.nodeId(node) + ' ' + handshake.runId() + ' ';
+        this.expectedAdmissionMarkerPrefix = set.nodeId(node) + ' ' + handshake.runId() + ' ';
     }
 
     /**
@@ -52,9 +52,9 @@ final class PauseScript {
      * @param greatestToken an upper limit of the fencing tokens that the node has stored for the lock
      * @param unpausedSlots the slots that are not fully paused, by index. All other slots have a pause marker, and no
      *     lease on them can count this node toward its quorum
-     * @param isVoting whether the Redis node may vote
+     * @param mayVote whether the Redis node may vote
      */
-    record NodePauseState(boolean isVoting, long greatestToken, Map<Integer, UnpausedSlot> unpausedSlots) {}
+    record NodePauseState(boolean mayVote, long greatestToken, Map<Integer, UnpausedSlot> unpausedSlots) {}
 
     /**
      * A slot that is not fully paused on a Redis node, because a holder may still count that node toward its quorum.
@@ -63,13 +63,13 @@ final class PauseScript {
      *     script as a step declares that this lease, which the pause marker has replaced, has expired
      * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Passing it to the
      *     script as a step replaces the lease with the pause marker
-     * @param isDisplaced whether a pause marker has replaced the lease's record
+     * @param isReplacedByPauseMarker whether a pause marker has replaced the lease's record
      * @param token the greatest fencing token in the slot's entry
      */
-    record UnpausedSlot(boolean isDisplaced, String leaseRecord, String attemptId, long leaseMillis, long token) {
+    record UnpausedSlot(boolean isReplacedByPauseMarker, String leaseRecord, String attemptId, long leaseMillis, long token) {
 
         boolean isHeld() {
-            return !isDisplaced && !attemptId.isEmpty();
+            return !isReplacedByPauseMarker && !attemptId.isEmpty();
         }
     }
 
@@ -90,7 +90,7 @@ final class PauseScript {
             command.add(set.keys().entryKey(name)).add(set.keys().waitQueueKey(name));
         }
         command.add(set.keys().pausingClustersKey(lock))
-                .add(expectedMarkerPrefix)
+                .add(expectedAdmissionMarkerPrefix)
                 .add(successor);
         for (int slot = 0; slot < slots; slot++) {
             command.add(steps.apply(slot));

@@ -52,7 +52,7 @@ final class RedisExternalNode implements ExternalNode {
 
     @Override
     public void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
-        lockNode.vote(request, reply);
+        lockNode.sendAndIdentifyServer(request, reply);
     }
 
     @Override

@@ -64,7 +64,7 @@ final class RedisLockNode implements LockNode {
     private final int nodeIndex;
     private final Environment environment;
     private final Scripts scripts;
-    private final Serial tasks;
+    private final Serial serialExecutor;
     /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
     private final Serial callbackExecutor;
 
@@ -95,12 +95,12 @@ final class RedisLockNode implements LockNode {
     /** The handshake of the current connection, or of the last one while there is none. */
     private Handshake handshake;
 
-    private @Nullable AdmissionMarker marker;
+    private @Nullable AdmissionMarker admissionMarker;
     /**
      * The failure with which new requests are rejected immediately. Null while there is a connection or one is being
      * opened.
      */
-    private @Nullable Failure downReason;
+    private @Nullable Failure disconnectFailure;
 
     /** The backoff before the next attempt to connect. */
     private long reconnectBackoffNanos = MIN_RECONNECT_BACKOFF_NANOS;
@@ -108,7 +108,7 @@ final class RedisLockNode implements LockNode {
     /** Whether an attempt to connect, or the backoff before one, is in progress. */
     private boolean isConnecting;
 
-    private boolean started;
+    private boolean hasAttemptedConnect;
     private final Timeouts timeouts;
     private boolean isTimeoutCheckScheduled;
 
@@ -123,7 +123,7 @@ final class RedisLockNode implements LockNode {
         this.environment = environment;
         this.handshake = new Handshake(set, nodeIndex);
         this.scripts = new Scripts(set, nodeIndex);
-        this.tasks = new Serial(environment);
+        this.serialExecutor = new Serial(environment);
         this.callbackExecutor = new Serial(environment);
         this.timeouts = new Timeouts(environment.now());
     }
@@ -135,16 +135,16 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public void send(Request request, Consumer<Reply> reply) {
-        vote(request, (answer, _) -> reply.accept(answer));
+        sendAndIdentifyServer(request, (answer, _) -> reply.accept(answer));
     }
 
     /**
      * Queues a request. If the Redis node is external, the callback also receives the identity of the server that
      * replied. See {@link dev.holdfast.redlock.ExternalNode#vote}.
      */
-    void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
+    void sendAndIdentifyServer(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
         PendingRequest pendingRequest = new PendingRequest(request, reply, environment.now());
-        tasks.add(() -> enqueue(pendingRequest));
+        serialExecutor.add(() -> enqueue(pendingRequest));
     }
 
     /**
@@ -152,7 +152,7 @@ final class RedisLockNode implements LockNode {
      * current connection leads to another one.
      */
     void reconnectIfServerChanged(String runId) {
-        tasks.run(() -> {
+        serialExecutor.run(() -> {
             if (connection != null && !handshake.runId().equals(runId)) {
                 disconnect(new Failure("its address leads to another server now"));
             }
@@ -161,7 +161,7 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public void flush() {
-        tasks.run(this::write);
+        serialExecutor.run(this::write);
     }
 
     @Override
@@ -179,11 +179,11 @@ final class RedisLockNode implements LockNode {
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
         String name = set.keys().entryKey(lock);
         var added = new Subscriptions.Observer(missed, observer);
-        tasks.add(() -> {
+        serialExecutor.add(() -> {
             connectOnFirstUse();
             subscriptions.addObserver(name, added);
         });
-        return () -> tasks.add(() -> subscriptions.removeObserver(name, added));
+        return () -> serialExecutor.add(() -> subscriptions.removeObserver(name, added));
     }
 
     @Override
@@ -195,7 +195,7 @@ final class RedisLockNode implements LockNode {
     public void close() {
         closed = true;
         abortLastOpenedConnection();
-        tasks.run(() -> disconnect(new Failure("closed")));
+        serialExecutor.run(() -> disconnect(new Failure("closed")));
     }
 
     private void abortLastOpenedConnection() {
@@ -217,10 +217,10 @@ final class RedisLockNode implements LockNode {
             fresh = connected;
             Handshake checked = new Handshake(set, nodeIndex);
             Optional<AdmissionMarker> admitted = checked.perform(connected);
-            tasks.run(() -> onConnected(connected, checked, admitted));
+            serialExecutor.run(() -> onConnected(connected, checked, admitted));
         } catch (RuntimeException | Error e) {
             Optional.ofNullable(fresh).ifPresent(NodeConnection::abort);
-            tasks.run(() -> onConnectFailure(e));
+            serialExecutor.run(() -> onConnectFailure(e));
         }
     }
 
@@ -229,7 +229,7 @@ final class RedisLockNode implements LockNode {
     private void onConnectFailure(Throwable e) {
         isConnecting = false;
         if (connection == null) {
-            downReason = null;
+            disconnectFailure = null;
             disconnectOnError(e);
         } else {
             scheduleReconnect();
@@ -244,26 +244,26 @@ final class RedisLockNode implements LockNode {
             return;
         }
         closeCurrentConnection(Failures.RESPONSE_TIMED_OUT);
-        downReason = null;
+        disconnectFailure = null;
         handshake = checked;
         connection = fresh;
         try {
-            fresh.listen(
+            fresh.startReaderThread(
                     Thread.ofPlatform().daemon().name("holdfast-replies-" + nodeIndex),
                     answer -> {
                         unhandledReplyCount.incrementAndGet();
-                        tasks.run(() -> {
+                        serialExecutor.run(() -> {
                             unhandledReplyCount.decrementAndGet();
                             handleConnectionEvent(fresh, () -> onCommandReply(answer));
                         });
                     },
-                    message -> tasks.run(() -> handleConnectionEvent(fresh, () -> onPushMessage(message))),
-                    failure -> tasks.run(() -> handleConnectionEvent(fresh, () -> disconnectOnError(failure))));
+                    message -> serialExecutor.run(() -> handleConnectionEvent(fresh, () -> onPushMessage(message))),
+                    failure -> serialExecutor.run(() -> handleConnectionEvent(fresh, () -> disconnectOnError(failure))));
         } catch (RuntimeException | Error e) {
             disconnectOnError(e);
             return;
         }
-        marker = admitted.orElse(null);
+        admissionMarker = admitted.orElse(null);
         subscriptions.onConnected();
         scheduleCallback(connectionListener);
         write();
@@ -274,10 +274,10 @@ final class RedisLockNode implements LockNode {
      * back.
      */
     private void disconnect(Failure failure) {
-        if (connection == null && downReason != null) {
+        if (connection == null && disconnectFailure != null) {
             return; // Already disconnected. Keep the first reason, which is more useful.
         }
-        downReason = failure;
+        disconnectFailure = failure;
         closeCurrentConnection(failure);
         forEachPending(pendingRequest -> completeRequest(pendingRequest, failure));
         queuedRenewals.clear();
@@ -295,7 +295,7 @@ final class RedisLockNode implements LockNode {
     private void closeCurrentConnection(Failure failure) {
         NodeConnection ended = connection;
         connection = null;
-        marker = null;
+        admissionMarker = null;
         for (ArrayDeque<NodeCall> calls : List.of(priorityCalls, callsInFlight)) {
             calls.forEach(call -> call.requests.forEach(pendingRequest -> completeRequest(pendingRequest, failure)));
             calls.clear();
@@ -313,7 +313,7 @@ final class RedisLockNode implements LockNode {
         reconnectBackoffNanos = Math.min(2 * reconnectBackoffNanos, MAX_RECONNECT_BACKOFF_NANOS);
         environment.after(
                 jittered,
-                () -> tasks.run(() -> {
+                () -> serialExecutor.run(() -> {
                     isConnecting = false;
                     if (connection == null) {
                         connect();
@@ -330,7 +330,7 @@ final class RedisLockNode implements LockNode {
 
     private void scheduleCallback(Runnable next) {
         callbackExecutor.add(next);
-        tasks.afterwards(callbackExecutor::drain);
+        serialExecutor.afterwards(callbackExecutor::drain);
     }
 
     private void completeRequest(PendingRequest pendingRequest, Failure failure) {
@@ -350,8 +350,8 @@ final class RedisLockNode implements LockNode {
     }
 
     private void enqueue(PendingRequest pendingRequest) {
-        if (closed || downReason != null) {
-            completeRequest(pendingRequest, downReason == null ? new Failure("closed") : downReason);
+        if (closed || disconnectFailure != null) {
+            completeRequest(pendingRequest, disconnectFailure == null ? new Failure("closed") : disconnectFailure);
             return;
         }
         (pendingRequest.request instanceof Request.Renew ? queuedRenewals : queuedRequests).add(pendingRequest);
@@ -360,8 +360,8 @@ final class RedisLockNode implements LockNode {
     }
 
     private void connectOnFirstUse() {
-        if (!started) {
-            started = true;
+        if (!hasAttemptedConnect) {
+            hasAttemptedConnect = true;
             connect();
         }
     }
@@ -369,7 +369,7 @@ final class RedisLockNode implements LockNode {
     private void connect() {
         if (!closed && !isConnecting) {
             isConnecting = true;
-            downReason = null;
+            disconnectFailure = null;
             try {
                 Thread.ofPlatform()
                         .daemon()
@@ -384,8 +384,8 @@ final class RedisLockNode implements LockNode {
     private void write() {
         while (connection != null
                 && ((!priorityCalls.isEmpty() && callsInFlight.size() < MAX_BATCH_SIZE)
-                        || (!nextQueue().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH))) {
-            NodeCall call = priorityCalls.isEmpty() ? nextCall() : priorityCalls.remove();
+                        || (!nextQueueToSend().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH))) {
+            NodeCall call = priorityCalls.isEmpty() ? takeNextBatch() : priorityCalls.remove();
             if (call != null) {
                 write(connection, call);
             }
@@ -396,7 +396,7 @@ final class RedisLockNode implements LockNode {
         Tick now = environment.now();
         lastSentAt = now;
         if (callsInFlight.isEmpty()) {
-            timeouts.restartResponseWait(now);
+            timeouts.resetUnresponsiveTimer(now);
         }
         scheduleTimeoutCheck();
         try {
@@ -412,7 +412,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private ArrayDeque<PendingRequest> nextQueue() {
+    private ArrayDeque<PendingRequest> nextQueueToSend() {
         return queuedRenewals.isEmpty() ? queuedRequests : queuedRenewals;
     }
 
@@ -426,31 +426,31 @@ final class RedisLockNode implements LockNode {
      * Takes as many queued requests as fit into one Redis command. Returns null if all of them were refused without
      * being sent, because the node may not vote, as in a quarantine.
      */
-    private @Nullable NodeCall nextCall() {
+    private @Nullable NodeCall takeNextBatch() {
         List<PendingRequest> requests =
                 new ArrayList<>(Math.min(queuedRenewals.size() + queuedRequests.size(), MAX_BATCH_SIZE));
-        PendingRequest first = nextQueue().remove();
+        PendingRequest first = nextQueueToSend().remove();
         requests.add(first);
         if (first.request instanceof Request.OnLock) {
-            PendingRequest next = nextQueue().peek();
+            PendingRequest next = nextQueueToSend().peek();
             while (next != null && next.request instanceof Request.OnLock && requests.size() < MAX_BATCH_SIZE) {
-                requests.add(nextQueue().remove());
-                next = nextQueue().peek();
+                requests.add(nextQueueToSend().remove());
+                next = nextQueueToSend().peek();
             }
-            if (marker == null || marker.isForQuarantine()) {
-                refuseWithoutVote(requests);
+            if (admissionMarker == null || admissionMarker.isForQuarantine()) {
+                failRequestsThatNeedVote(requests);
             }
         }
-        return requests.isEmpty() ? null : new NodeCall(requests, marker);
+        return requests.isEmpty() ? null : new NodeCall(requests, admissionMarker);
     }
 
     /**
      * Fails lock requests without sending them, because the Redis node may not vote, and removes them from the list. A
      * request stays if the node is in quarantine and can store it anyway, such as a renewal.
      */
-    private void refuseWithoutVote(List<PendingRequest> requests) {
+    private void failRequestsThatNeedVote(List<PendingRequest> requests) {
         for (PendingRequest pendingRequest : requests) {
-            if (marker == null || !((Request.OnLock) pendingRequest.request).isStoredInQuarantine()) {
+            if (admissionMarker == null || !((Request.OnLock) pendingRequest.request).isStoredInQuarantine()) {
                 completeRequest(pendingRequest, new Reply.NoVote(handshake.noVoteReason()));
             }
         }
@@ -465,7 +465,7 @@ final class RedisLockNode implements LockNode {
         if (from != connection) {
             return; // The event is from a connection that has been closed.
         }
-        timeouts.restartResponseWait(environment.now());
+        timeouts.resetUnresponsiveTimer(environment.now());
         try {
             received.run();
         } catch (RuntimeException | Error e) {
@@ -482,22 +482,22 @@ final class RedisLockNode implements LockNode {
         if (call == null) {
             throw new IllegalStateException(Failures.UNEXPECTED_REPLY_MESSAGE);
         }
-        if (answer instanceof JedisDataException e && Failures.isNoScript(e) && !call.sendScriptSource) {
+        if (answer instanceof JedisDataException e && Failures.isNoScriptError(e) && !call.sendScriptSource) {
             // The node has lost its script cache. Retry with the script's full source, which the node then caches.
             call.sendScriptSource = true;
             priorityCalls.add(call);
         } else if (answer instanceof JedisDataException e
                 && Failures.isOutOfMemory(e)
-                && call.marker != null
-                && !call.marker.isForQuarantine()
+                && call.admissionMarker != null
+                && !call.admissionMarker.isForQuarantine()
                 && call.memoryMode != Functions.MemoryMode.FULL
-                && scripts.supportsFullNodes()) {
+                && scripts.supportsOutOfMemoryNodes()) {
             // The node is out of memory, and has executed nothing of the call. Retry in the next memory mode.
             if (call.memoryMode == Functions.MemoryMode.NORMAL) {
                 call.memoryMode = Functions.MemoryMode.RESERVE;
                 priorityCalls.add(call);
             } else {
-                retryOnFullNode(call.requests, call.marker);
+                retryOnOutOfMemoryNode(call.requests, call.admissionMarker);
             }
         } else if (call.channel == null) {
             completeCall(call, answer);
@@ -509,16 +509,16 @@ final class RedisLockNode implements LockNode {
 
     private void completeCall(NodeCall call, Object answer) {
         Tick now = environment.now();
-        timeouts.onResponse(call.requests.getFirst().age.elapsedNanos(now), now);
+        timeouts.onResponse(call.requests.getFirst().ageStopwatch.elapsedNanos(now), now);
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
-        if (set.external() && call.hasLockRequests() && call.marker != null && answer instanceof List<?> vote) {
+        if (set.external() && call.hasLockRequests() && call.admissionMarker != null && answer instanceof List<?> sendAndIdentifyServer) {
             // Identify the server by the admission marker that the call carried. That is safe, because a server
             // executes lock requests only if it stores the same marker.
             Members members =
-                    Replies.parseMembers(Replies.stringAt(vote, 0), set.nodes().size());
-            voter = Optional.of(new Voter(nodeIndex, call.marker.generation(), members));
-            answers = (List<?>) vote.get(1);
+                    Replies.parseMembers(Replies.stringAt(sendAndIdentifyServer, 0), set.nodes().size());
+            voter = Optional.of(new Voter(nodeIndex, call.admissionMarker.generation(), members));
+            answers = (List<?>) sendAndIdentifyServer.get(1);
         } else if (set.external() && call.hasLockRequests() && !(answer instanceof JedisDataException)) {
             throw new IllegalArgumentException("a vote without its members: " + answer);
         }
@@ -526,16 +526,16 @@ final class RedisLockNode implements LockNode {
         call.requests.forEach(pendingRequest -> requests.add(pendingRequest.request));
         // Parse the whole reply before completing any request, so that a malformed reply fails all requests of the
         // call.
-        boolean isInQuarantine = call.hasLockRequests() && call.marker != null && call.marker.isForQuarantine();
+        boolean isInQuarantine = call.hasLockRequests() && call.admissionMarker != null && call.admissionMarker.isForQuarantine();
         List<Reply> replies =
-                Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adoptMarker);
+                Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::updateAdmissionMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
             // Start sending renewals to a quarantined node only if it is empty, with no admission marker at all. A node
             // with an old marker may have been restored from an older disk state. A renewal would raise its greatest
             // fencing token, and so hide that.
             if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
-                marker = AdmissionMarker.forQuarantine(loss.nonce());
+                admissionMarker = AdmissionMarker.forQuarantine(loss.nonce());
             }
             completeRequest(
                     call.requests.get(i),
@@ -548,10 +548,10 @@ final class RedisLockNode implements LockNode {
      * Handles requests that the Redis node refused for lack of memory. Those that need no more memory, such as renewals
      * and releases, are retried in a separate call. The others fail with {@link Reply.NoVote}.
      */
-    private void retryOnFullNode(List<PendingRequest> refused, AdmissionMarker callMarker) {
+    private void retryOnOutOfMemoryNode(List<PendingRequest> refused, AdmissionMarker callMarker) {
         List<PendingRequest> possible = new ArrayList<>(refused.size());
         for (PendingRequest pendingRequest : refused) {
-            Optional<Request> request = Scripts.reduceForFullNode(pendingRequest.request);
+            Optional<Request> request = Scripts.reduceForOutOfMemoryNode(pendingRequest.request);
             if (request.isPresent()) {
                 pendingRequest.request = request.get();
                 possible.add(pendingRequest);
@@ -571,11 +571,11 @@ final class RedisLockNode implements LockNode {
      * requests carry it. A marker of another node or server process is discarded. Returns the refusal for the requests
      * that carried an outdated marker.
      */
-    private Reply adoptMarker(String text) {
-        marker = text.isEmpty()
+    private Reply updateAdmissionMarker(String text) {
+        admissionMarker = text.isEmpty()
                 ? null
-                : handshake.validateMarker(AdmissionMarker.parse(text)).orElse(null);
-        return new Reply.NoVote(marker == null ? Handshake.QUARANTINED_MESSAGE : "it can vote again; retry");
+                : handshake.validateAdmissionMarker(AdmissionMarker.parse(text)).orElse(null);
+        return new Reply.NoVote(admissionMarker == null ? Handshake.QUARANTINED_MESSAGE : "it can vote again; retry");
     }
 
     // Timeouts.
@@ -585,21 +585,21 @@ final class RedisLockNode implements LockNode {
             isTimeoutCheckScheduled = true;
             Tick now = environment.now();
             long delay = timeouts.checkIntervalNanos();
-            environment.after(delay, () -> tasks.run(() -> checkTimeouts(now, delay)));
+            environment.after(delay, () -> serialExecutor.run(() -> checkTimeouts(now, delay)));
         }
     }
 
     private void checkTimeouts(Tick setAt, long delay) {
         isTimeoutCheckScheduled = false;
         Tick now = environment.now();
-        long stalled = timeouts.onCheck(setAt, delay, now);
+        long stalled = timeouts.detectProcessStallNanos(setAt, delay, now);
         if (stalled > 0) {
-            forEachPending(pendingRequest -> pendingRequest.age.exclude(stalled, now));
+            forEachPending(pendingRequest -> pendingRequest.ageStopwatch.exclude(stalled, now));
         }
-        if (connection == null || !timeouts.mayWaitForReader(now) || !hasUnhandledResponse(connection)) {
+        if (connection == null || !timeouts.mayDeferTimeoutsForReader(now) || !hasUnhandledResponse(connection)) {
             failTimedOutRequests(now);
         }
-        if (!callsInFlight.isEmpty() || !nextQueue().isEmpty()) {
+        if (!callsInFlight.isEmpty() || !nextQueueToSend().isEmpty()) {
             scheduleTimeoutCheck();
         }
     }
@@ -616,7 +616,7 @@ final class RedisLockNode implements LockNode {
         boolean isConnected = connection != null;
         Failure failure = isConnected ? Failures.RESPONSE_TIMED_OUT : notConnectedFailure();
         forEachPending(pendingRequest -> {
-            if (pendingRequest.age.elapsedNanos(now)
+            if (pendingRequest.ageStopwatch.elapsedNanos(now)
                     >= timeouts.requestTimeoutNanos(pendingRequest.request, isConnected)) {
                 completeRequest(pendingRequest, failure);
             }
@@ -665,13 +665,13 @@ final class RedisLockNode implements LockNode {
     private static final class PendingRequest {
         private Request request;
         private final BiConsumer<Reply, Optional<Voter>> onReply;
-        private final Stopwatch age;
+        private final Stopwatch ageStopwatch;
         private boolean isCompleted;
 
         PendingRequest(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
             this.request = request;
             this.onReply = reply;
-            this.age = new Stopwatch(sent);
+            this.ageStopwatch = new Stopwatch(sent);
         }
     }
 
@@ -681,22 +681,22 @@ final class RedisLockNode implements LockNode {
      */
     private static final class NodeCall {
         private final List<PendingRequest> requests;
-        private final @Nullable AdmissionMarker marker;
+        private final @Nullable AdmissionMarker admissionMarker;
         private final @Nullable Command subscriptionCommand;
         private final @Nullable String channel;
         private boolean sendScriptSource;
         private Functions.MemoryMode memoryMode = Functions.MemoryMode.NORMAL;
 
-        NodeCall(List<PendingRequest> requests, @Nullable AdmissionMarker marker) {
+        NodeCall(List<PendingRequest> requests, @Nullable AdmissionMarker admissionMarker) {
             this.requests = requests;
-            this.marker = marker;
+            this.admissionMarker = admissionMarker;
             this.subscriptionCommand = null;
             this.channel = null;
         }
 
         NodeCall(Command command, String channel) {
             this.requests = List.of();
-            this.marker = null;
+            this.admissionMarker = null;
             this.subscriptionCommand = command;
             this.channel = channel;
         }
@@ -715,9 +715,9 @@ final class RedisLockNode implements LockNode {
                     onLocks.add(onLock);
                 }
             }
-            return marker == null || onLocks.isEmpty()
+            return admissionMarker == null || onLocks.isEmpty()
                     ? scripts.encodeNodeRequest(requests.getFirst().request, sendScriptSource)
-                    : scripts.encodeLockRequests(onLocks, marker, sendScriptSource, memoryMode);
+                    : scripts.encodeLockRequests(onLocks, admissionMarker, sendScriptSource, memoryMode);
         }
     }
 }

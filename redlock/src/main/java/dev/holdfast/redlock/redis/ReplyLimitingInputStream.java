@@ -31,10 +31,10 @@ final class ReplyLimitingInputStream extends FilterInputStream {
     private int remainingBudgetBytes = MAX_REPLY_BYTES;
 
     /** The RESP3 type byte with which the current line began; 0 between two lines. */
-    private int lineType;
+    private int currentRespTypeByte;
 
     private int declaredLength;
-    private boolean hasNullLength;
+    private boolean hasNegativeLength;
     private boolean expectsLineFeed;
 
     /** The number of bytes of the current string that have not been read yet, including its final CRLF. */
@@ -76,25 +76,25 @@ final class ReplyLimitingInputStream extends FilterInputStream {
 
     private void parseByte(byte next) throws IOException {
         consumeBudget(1);
-        if (lineType == 0) {
+        if (currentRespTypeByte == 0) {
             requireValidResp("+-:_#,($=*~>%".indexOf(next) >= 0);
-            lineType = next;
+            currentRespTypeByte = next;
             declaredLength = 0;
-            hasNullLength = false;
+            hasNegativeLength = false;
         } else if (expectsLineFeed) {
             requireValidResp(next == '\n');
             expectsLineFeed = false;
             endLine();
         } else if (next == '\r') {
             expectsLineFeed = true;
-        } else if (isString(lineType) || isAggregate(lineType)) {
+        } else if (isString(currentRespTypeByte) || isAggregate(currentRespTypeByte)) {
             parseLengthByte(next);
         }
     }
 
     private void parseLengthByte(byte next) throws IOException {
         if (next == '-' && declaredLength == 0) {
-            hasNullLength = true;
+            hasNegativeLength = true;
             return;
         }
         requireValidResp(next >= '0' && next <= '9');
@@ -105,9 +105,9 @@ final class ReplyLimitingInputStream extends FilterInputStream {
     }
 
     private void endLine() throws IOException {
-        int line = lineType;
-        lineType = 0;
-        if (hasNullLength) {
+        int line = currentRespTypeByte;
+        currentRespTypeByte = 0;
+        if (hasNegativeLength) {
             requireValidResp(declaredLength == 1);
             endElement();
         } else if (isString(line)) {

@@ -22,13 +22,13 @@ public final class RestartTurn {
      */
     public static final Duration LENGTH = Duration.ofSeconds(30);
 
-    private static final String IS_HOLDER_CONDITION = "redis.call('GET', KEYS[1]) == ARGV[1]";
+    private static final String IS_HOLDER_LUA_CONDITION = "redis.call('GET', KEYS[1]) == ARGV[1]";
     private static final String EXTEND_SCRIPT =
-            "if " + IS_HOLDER_CONDITION + " then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return 0";
+            "if " + IS_HOLDER_LUA_CONDITION + " then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end return 0";
     private static final String ACQUIRE_SCRIPT =
             "if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return 1 end " + EXTEND_SCRIPT;
     private static final String RELEASE_SCRIPT =
-            "if " + IS_HOLDER_CONDITION + " then return redis.call('DEL', KEYS[1]) end return 0";
+            "if " + IS_HOLDER_LUA_CONDITION + " then return redis.call('DEL', KEYS[1]) end return 0";
 
     private final NodeSet set;
     private final String cluster;

@@ -81,7 +81,7 @@ final class Scripts {
                     new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(ExternalNodeScript.SOURCE));
         } else if (!set.functions()) {
             for (Script script : Script.values()) {
-                connection.write(
+                connection.bufferCommand(
                         new CommandArguments(Command.SCRIPT).add(Keyword.LOAD).add(script.source));
             }
             connection.awaitSuccessfulReplies(Script.values().length);
@@ -106,7 +106,7 @@ final class Scripts {
                 .add(keys);
     }
 
-    private CommandArguments appendStepIfExternal(Script script, CommandArguments command) {
+    private CommandArguments appendScriptNameIfExternal(Script script, CommandArguments command) {
         return set.external() ? command.add(script.scriptName()) : command;
     }
 
@@ -117,16 +117,16 @@ final class Scripts {
     CommandArguments encodeNodeRequest(Request request, boolean sendSource) {
         return switch (request) {
             case Request.Status(var nonce) ->
-                appendStepIfExternal(
+                appendScriptNameIfExternal(
                         Script.STATUS,
                         encodeNodeRequest(Script.STATUS, sendSource).add(nonce));
             case Request.Readmit(var generation, var maxToken) ->
-                appendStepIfExternal(
+                appendScriptNameIfExternal(
                         Script.READMIT,
                         encodeNodeRequest(Script.READMIT, sendSource)
                                 .add(generation)
                                 .add(maxToken));
-            case Request.Admit admit -> appendStepIfExternal(Script.ADMIT, encodeAdmission(admit, sendSource));
+            case Request.Admit admit -> appendScriptNameIfExternal(Script.ADMIT, encodeAdmission(admit, sendSource));
             case Request.OnLock _ -> throw new IllegalArgumentException("not on the node itself: " + request);
         };
     }
@@ -190,9 +190,9 @@ final class Scripts {
 
     /**
      * Whether requests that need no more memory, such as renewals, still work on a Redis node that is out of memory.
-     * That requires Redis functions instead of plain scripts. See {@link #reduceForFullNode(Request)}.
+     * That requires Redis functions instead of plain scripts. See {@link #reduceForOutOfMemoryNode(Request)}.
      */
-    boolean supportsFullNodes() {
+    boolean supportsOutOfMemoryNodes() {
         return set.functions();
     }
 
@@ -200,7 +200,7 @@ final class Scripts {
      * Returns a version of the request that a Redis node can execute while it is out of memory, such as a release
      * without its successor. Returns empty if there is none, as for an acquisition.
      */
-    static Optional<Request> reduceForFullNode(Request request) {
+    static Optional<Request> reduceForOutOfMemoryNode(Request request) {
         return switch (request) {
             case Request.Renew _, Request.Commit _, Request.Keep _ -> Optional.of(request);
             case Request.Release release -> Optional.of(release.withoutSuccessor());
@@ -217,7 +217,7 @@ final class Scripts {
     /**
      * Encodes a batch of lock requests as one command.
      *
-     * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #reduceForFullNode(Request)}
+     * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #reduceForOutOfMemoryNode(Request)}
      */
     CommandArguments encodeLockRequests(
             List<Request.OnLock> requests,
@@ -241,16 +241,16 @@ final class Scripts {
                 command.add(nodeKeys.waitQueueKey(request.lock()));
             }
         }
-        command.add(marker.text()).add(marker.tokenFloor());
+        command.add(marker.text()).add(marker.minFencingToken());
         for (Request.OnLock request : requests) {
             appendArguments(request, command);
         }
-        return appendStepIfExternal(Script.LOCK, command);
+        return appendScriptNameIfExternal(Script.LOCK, command);
     }
 
     private static boolean usesWaitQueue(Request.OnLock request) {
         return switch (request) {
-            case Request.Acquire acquire -> hasWaiterOrWitness(acquire);
+            case Request.Acquire acquire -> hasWaiterIdOrExpiryEvidence(acquire);
             case Request.Observe observe -> !observe.waiter().isEmpty();
             case Request.Withdraw _, Request.Enlist _ -> true;
             case Request.Release release -> !release.successor().isEmpty();
@@ -258,23 +258,23 @@ final class Scripts {
         };
     }
 
-    private static boolean hasWaiterOrWitness(Request.Acquire acquire) {
+    private static boolean hasWaiterIdOrExpiryEvidence(Request.Acquire acquire) {
         return !acquire.waiter().isEmpty() || !acquire.witness().attempt().isEmpty();
     }
 
     private static void appendArguments(Request.OnLock request, CommandArguments command) {
         switch (request) {
             case Request.Acquire acquire -> {
-                boolean plain = !hasWaiterOrWitness(acquire);
+                boolean plain = !hasWaiterIdOrExpiryEvidence(acquire);
                 command.add(plain ? ACQUIRE : ACQUIRE_AFTER_WAIT)
-                        .add(proposedEntry(acquire))
+                        .add(buildProposedLockEntry(acquire))
                         .add(acquire.keepMillis());
                 if (!plain) {
-                    appendWitness(command, acquire.witness()).add(acquire.waiter());
+                    appendExpiryEvidence(command, acquire.witness()).add(acquire.waiter());
                 }
             }
             case Request.Renew renew ->
-                appendWitness(
+                appendExpiryEvidence(
                         command.add(RENEW)
                                 .add(renew.attempt())
                                 .add(renew.operation())
@@ -342,7 +342,7 @@ final class Scripts {
      * Builds the lock entry for an acquisition. The Redis node stores it unchanged in the common case: the proposed
      * fencing token is large enough, and the last holder released the lock gracefully.
      */
-    private static String proposedEntry(Request.Acquire acquire) {
+    private static String buildProposedLockEntry(Request.Acquire acquire) {
         return formatToken(acquire.hint())
                 + ' '
                 + acquire.attempt()
@@ -354,7 +354,7 @@ final class Scripts {
                 + acquire.attempt();
     }
 
-    private static CommandArguments appendWitness(CommandArguments command, Request.Witness witness) {
+    private static CommandArguments appendExpiryEvidence(CommandArguments command, Request.Witness witness) {
         return command.add(witness.attempt()).add(witness.operation()).add(witness.millis());
     }
 

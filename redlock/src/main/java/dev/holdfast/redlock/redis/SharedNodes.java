@@ -43,7 +43,7 @@ public final class SharedNodes {
      * The end offset for reading an admission marker with GETRANGE. No real marker is longer. The read is limited
      * because a set's own user can write a value that exceeds the maximum reply size.
      */
-    private static final String MARKER_READ_END_OFFSET = "1023";
+    private static final String ADMISSION_MARKER_GETRANGE_END = "1023";
 
     /**
      * The delay between removing an old password from one Redis node and from the next. The removal disconnects the
@@ -156,7 +156,7 @@ public final class SharedNodes {
                     nodes.name(), uid, nodes.nodes(), nodes.maxLease(), nodes.durable(), true, nodes.security());
             Handshake handshake = new Handshake(set, node);
             List<?> answer = handshake.sendNodeRequest(
-                    connection, NodeSetAdmin.admitRequest(set, handshake.checkAndReadStatus(connection), floor));
+                    connection, NodeSetAdmin.buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
             if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }
@@ -199,7 +199,7 @@ public final class SharedNodes {
     private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
         Set<String> losing = findUsersLosingPassword(wanted, connection);
         if (!losing.isEmpty()) {
-            staggerByNodeIndex(node);
+            sleepToStaggerPasswordRemoval(node);
         }
         Set<String> unwanted = new HashSet<>();
         for (Object name : (List<?>) connection.call(command(Command.ACL, "USERS"))) {
@@ -209,21 +209,21 @@ public final class SharedNodes {
             unwanted.remove(user.name());
             CommandArguments command = command(Command.ACL, "SETUSER", user.name(), "reset");
             List.of(user.aclRules().split(" ", -1)).forEach(command::add);
-            connection.write(command);
+            connection.bufferCommand(command);
             if (losing.contains(user.name())) {
                 // Close the user's connections, because Redis keeps those that were authenticated with the old
                 // password.
-                connection.write(command(Command.CLIENT, "KILL", "USER", user.name()));
+                connection.bufferCommand(command(Command.CLIENT, "KILL", "USER", user.name()));
             }
         }
         unwanted.remove("default");
-        connection.write(command(Command.ACL, "SETUSER", "default", "off"));
-        unwanted.forEach(name -> connection.write(command(Command.ACL, "DELUSER", name)));
+        connection.bufferCommand(command(Command.ACL, "SETUSER", "default", "off"));
+        unwanted.forEach(name -> connection.bufferCommand(command(Command.ACL, "DELUSER", name)));
         connection.awaitSuccessfulReplies(wanted.size() + losing.size() + 1 + unwanted.size());
         return unwanted.size();
     }
 
-    private static void staggerByNodeIndex(int node) {
+    private static void sleepToStaggerPasswordRemoval(int node) {
         try {
             Thread.sleep(PASSWORD_REMOVAL_STAGGER.multipliedBy(node));
         } catch (InterruptedException e) {
@@ -234,7 +234,7 @@ public final class SharedNodes {
 
     /** Returns the users for which the node still accepts a password that is to be removed. */
     private static Set<String> findUsersLosingPassword(Collection<NodeUser> wanted, NodeConnection connection) {
-        wanted.forEach(user -> connection.write(command(Command.ACL, "GETUSER", user.name())));
+        wanted.forEach(user -> connection.bufferCommand(command(Command.ACL, "GETUSER", user.name())));
         Set<String> losing = new HashSet<>();
         for (NodeUser user : wanted) {
             AccessControlUser present = BuilderFactory.ACCESS_CONTROL_USER.build(connection.getOne());
@@ -256,12 +256,12 @@ public final class SharedNodes {
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH_SIZE) {
                 List<String> some = all.subList(from, Math.min(from + BATCH_SIZE, all.size()));
-                some.forEach(uid -> connection.write(command(
-                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MARKER_READ_END_OFFSET)));
+                some.forEach(uid -> connection.bufferCommand(command(
+                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", ADMISSION_MARKER_GETRANGE_END)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker
-                            && isVotingMarker(new String(marker, UTF_8), some.get(i) + "/" + node, runId)) {
+                            && isValidAdmissionMarker(new String(marker, UTF_8), some.get(i) + "/" + node, runId)) {
                         voting.add(some.get(i));
                     }
                 }
@@ -274,7 +274,7 @@ public final class SharedNodes {
      * Whether a stored admission marker allows this server process to vote under this node id. A malformed marker
      * counts as false, because a set's own user can write any text there, and that must not affect other sets.
      */
-    private static boolean isVotingMarker(String marker, String id, String runId) {
+    private static boolean isValidAdmissionMarker(String marker, String id, String runId) {
         try {
             AdmissionMarker parsed = AdmissionMarker.parse(marker);
             return parsed.nodeId().equals(id) && parsed.runId().equals(runId);
@@ -303,7 +303,7 @@ public final class SharedNodes {
      * never decreases. The operator uses it to detect that the API server was restored from a backup.
      */
     public List<Outcome<Long>> raiseVersion(long version) {
-        String key = nodes.keys().versionKey();
+        String key = nodes.keys().operatorStateVersionKey();
         return callEachNode(nodes, resolver, (_, connection) -> {
             connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
             return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();

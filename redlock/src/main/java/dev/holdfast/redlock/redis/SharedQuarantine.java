@@ -47,12 +47,12 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Environment environment = new SystemEnvironment();
     private final List<SharedConnection> nodeConnections;
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
-    private final IntConsumer onClockRecoveries;
+    private final IntConsumer clockRecoveryCountListener;
     /**
      * The sum of {@link NodeStatus#recoveredByClock} over the open engines, as of the last report to
-     * {@link #onClockRecoveries}.
+     * {@link #clockRecoveryCountListener}.
      */
-    private int reportedRecoveries;
+    private int reportedClockRecoveryCount;
 
     private Environment.Timer idleTimer = () -> {};
     /**
@@ -89,7 +89,7 @@ public final class SharedQuarantine implements AutoCloseable {
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
-        this.onClockRecoveries = onClockRecoveries;
+        this.clockRecoveryCountListener = onClockRecoveries;
         this.sharedNodes = new SharedNodes(nodes, resolver);
         this.nodeConnections = IntStream.range(0, nodes.nodes().size())
                 .mapToObj(SharedConnection::new)
@@ -146,8 +146,8 @@ public final class SharedQuarantine implements AutoCloseable {
             }
         }
         enginesByUid.keySet().retainAll(uids);
-        onClockRecoveries.accept(total - reportedRecoveries);
-        reportedRecoveries = ofOpenEngines;
+        clockRecoveryCountListener.accept(total - reportedClockRecoveryCount);
+        reportedClockRecoveryCount = ofOpenEngines;
     }
 
     /**
@@ -185,16 +185,16 @@ public final class SharedQuarantine implements AutoCloseable {
      * The {@link LockNode} through which one set's engine uses the shared connection to a Redis node. It supports no
      * lock requests, because that engine acquires no locks.
      */
-    private record SharedLockNode(SharedConnection server, Scripts scripts) implements LockNode {
+    private record SharedLockNode(SharedConnection sharedConnection, Scripts scripts) implements LockNode {
 
         @Override
         public String address() {
-            return server.toString();
+            return sharedConnection.toString();
         }
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(server.send(scripts, request)));
+            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(sharedConnection.send(scripts, request)));
         }
 
         @Override
@@ -239,7 +239,7 @@ public final class SharedQuarantine implements AutoCloseable {
                 isConnected = true;
                 answer = open.call(scripts.encodeNodeRequest(request, false));
             } catch (JedisDataException e) {
-                if (Failures.isNoScript(e)) {
+                if (Failures.isNoScriptError(e)) {
                     disconnect(); // The handshake of the next connection reloads the scripts.
                 }
                 return new Reply.Unreachable(Failures.describe(e));
@@ -254,7 +254,7 @@ public final class SharedQuarantine implements AutoCloseable {
                 return new Reply.Unreachable(Failures.describe(e));
             }
             try {
-                return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.successReplyFor(request);
+                return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.decodeShortSuccess(request);
             } catch (RuntimeException e) {
                 // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
                 // node's fault, and other sets must keep working.
@@ -266,7 +266,7 @@ public final class SharedQuarantine implements AutoCloseable {
             NodeConnection open = connection;
             if (open == null) {
                 Handshake handshake = new Handshake(sharedNodes.set(nodes.uid()), nodeIndex);
-                open = handshake.open(sharedNodes.resolver());
+                open = handshake.openConnection(sharedNodes.resolver());
                 connection = open;
                 handshake.checkAndReadStatus(open);
                 connectFailureReason = "";

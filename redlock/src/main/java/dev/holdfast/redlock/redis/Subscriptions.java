@@ -17,7 +17,7 @@ import redis.clients.jedis.Protocol.Command;
  */
 final class Subscriptions {
 
-    private final Map<String, Channel> channels = new HashMap<>();
+    private final Map<String, Channel> channelsByName = new HashMap<>();
     private final BiConsumer<Command, String> sendCommand;
     private final Consumer<Runnable> callbackScheduler;
 
@@ -26,7 +26,7 @@ final class Subscriptions {
 
     private static final class Channel {
         private final List<Observer> observers = new ArrayList<>(1);
-        private boolean isConfirmed;
+        private boolean isSubscriptionConfirmed;
     }
 
     /**
@@ -41,40 +41,40 @@ final class Subscriptions {
     }
 
     void addObserver(String name, Observer observer) {
-        Channel channel = channels.get(name);
+        Channel channel = channelsByName.get(name);
         if (channel == null) {
             channel = new Channel();
-            channels.put(name, channel);
+            channelsByName.put(name, channel);
             sendCommand.accept(Command.SUBSCRIBE, name);
-        } else if (channel.isConfirmed) {
+        } else if (channel.isSubscriptionConfirmed) {
             callbackScheduler.accept(observer.onPossiblyMissedChange);
         }
         channel.observers.add(observer);
     }
 
     void removeObserver(String name, Observer observer) {
-        Channel channel = channels.get(name);
+        Channel channel = channelsByName.get(name);
         if (channel != null && channel.observers.remove(observer) && channel.observers.isEmpty()) {
-            channels.remove(name);
+            channelsByName.remove(name);
             sendCommand.accept(Command.UNSUBSCRIBE, name);
         }
     }
 
     void onConnected() {
-        channels.keySet().forEach(name -> sendCommand.accept(Command.SUBSCRIBE, name));
+        channelsByName.keySet().forEach(name -> sendCommand.accept(Command.SUBSCRIBE, name));
     }
 
     void onDisconnected() {
-        channels.values().forEach(channel -> channel.isConfirmed = false);
+        channelsByName.values().forEach(channel -> channel.isSubscriptionConfirmed = false);
     }
 
     void onMessage(String kind, String name, List<?> message) {
-        Channel channel = channels.get(name);
+        Channel channel = channelsByName.get(name);
         if (channel == null || kind.equals("unsubscribe")) {
             return;
         }
         boolean isConfirmation = kind.equals("subscribe");
-        channel.isConfirmed |= isConfirmation;
+        channel.isSubscriptionConfirmed |= isConfirmation;
         // A message is only a hint. If it cannot be parsed, the observers learn only that something has changed, and
         // poll.
         Optional<Reply.Observed> change = isConfirmation ? Optional.empty() : Replies.parseNotification(message);

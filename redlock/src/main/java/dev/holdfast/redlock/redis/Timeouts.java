@@ -39,12 +39,12 @@ final class Timeouts {
      */
     private static final long MAX_READER_DELAY_NANOS = 3_000_000_000L;
 
-    private final Stopwatch responseWaitStopwatch;
+    private final Stopwatch unresponsiveStopwatch;
     private int timeoutFactor = 1;
     private Tick timeoutFactorSetAt;
 
     Timeouts(Tick now) {
-        this.responseWaitStopwatch = new Stopwatch(now);
+        this.unresponsiveStopwatch = new Stopwatch(now);
         this.timeoutFactorSetAt = now;
     }
 
@@ -52,8 +52,8 @@ final class Timeouts {
      * Restarts the measurement of how long the node has been unresponsive. Call it when the node has sent something,
      * and when a call is sent while no other is in flight.
      */
-    void restartResponseWait(Tick now) {
-        responseWaitStopwatch.restart(now);
+    void resetUnresponsiveTimer(Tick now) {
+        unresponsiveStopwatch.restart(now);
     }
 
     /**
@@ -71,13 +71,13 @@ final class Timeouts {
      * @param delay the delay with which the check was scheduled
      * @return how long this process was frozen or starved of CPU, which must not count against the node
      */
-    long onCheck(Tick setAt, long delay, Tick now) {
+    long detectProcessStallNanos(Tick setAt, long delay, Tick now) {
         if (now.leastSince(timeoutFactorSetAt) >= TIMEOUT_FACTOR_TTL_NANOS) {
             timeoutFactor = 1;
         }
         long late = now.mostSince(setAt) - delay;
         long stalled = late > 2 * CHECK_INTERVAL_NANOS ? late : 0;
-        responseWaitStopwatch.exclude(stalled, now);
+        unresponsiveStopwatch.exclude(stalled, now);
         return stalled;
     }
 
@@ -85,8 +85,8 @@ final class Timeouts {
      * Whether requests should not time out yet if a reply has arrived but is still unread. The delay is then not the
      * Redis node's fault: the reader thread may be starved of CPU while the timers still run.
      */
-    boolean mayWaitForReader(Tick now) {
-        long silent = responseWaitStopwatch.elapsedNanos(now);
+    boolean mayDeferTimeoutsForReader(Tick now) {
+        long silent = unresponsiveStopwatch.elapsedNanos(now);
         return silent > CHECK_INTERVAL_NANOS && silent < MAX_READER_DELAY_NANOS;
     }
 
@@ -99,11 +99,11 @@ final class Timeouts {
     }
 
     boolean isUnresponsive(Tick now) {
-        return responseWaitStopwatch.elapsedNanos(now) >= timeoutFactor * UNRESPONSIVE_TIMEOUT_NANOS;
+        return unresponsiveStopwatch.elapsedNanos(now) >= timeoutFactor * UNRESPONSIVE_TIMEOUT_NANOS;
     }
 
     boolean shouldDisconnect(Tick now) {
-        return responseWaitStopwatch.elapsedNanos(now) >= DISCONNECT_TIMEOUT_NANOS;
+        return unresponsiveStopwatch.elapsedNanos(now) >= DISCONNECT_TIMEOUT_NANOS;
     }
 
     /**

@@ -33,13 +33,13 @@ class ClusterNameClaimTest {
             int node = unvisited.get(random.nextInt(unvisited.size()));
             unvisited.removeIf(each -> each == node);
             if (answers) {
-                if (claim.mayOverwrite(nodes.get(node))) {
-                    nodes.set(node, claim.identity());
+                if (claim.mayOverwriteReportOf(nodes.get(node))) {
+                    nodes.set(node, claim.ownIdentity());
                 }
                 seen.add(nodes.get(node));
             }
             if (unvisited.isEmpty()) {
-                claim = claim.afterReading(seen, nodes.size(), "");
+                claim = claim.updatedFromStoredIdentities(seen, nodes.size(), "");
                 seen.clear();
             }
         }
@@ -63,7 +63,7 @@ class ClusterNameClaimTest {
             assertThat(all.stream().map(each -> each.claim))
                     .as("seed %d", seed)
                     .anyMatch(ClusterNameClaim::ownsName)
-                    .allMatch(claim -> claim.identity().equals(winner)
+                    .allMatch(claim -> claim.ownIdentity().equals(winner)
                             ? claim.ownsName()
                             : !claim.ownsName()
                                     && claim.rivalIdentity().orElse("").equals(winner));
@@ -86,12 +86,12 @@ class ClusterNameClaimTest {
 
     @Test
     void reportStaysWhileItsClusterMayHaveAQuorumWithTheSilentNodes() {
-        ClusterNameClaim claim = ClusterNameClaim.initial("a").afterReading(List.of("a", "b"), 3, "");
+        ClusterNameClaim claim = ClusterNameClaim.initial("a").updatedFromStoredIdentities(List.of("a", "b"), 3, "");
 
-        assertThat(claim.mayOverwrite("b")).isFalse();
+        assertThat(claim.mayOverwriteReportOf("b")).isFalse();
         assertThat(claim.rivalIdentity()).contains("b");
-        assertThat(claim.afterReading(List.of("a", "b", ClusterNameClaim.NO_IDENTITY), 3, "")
-                        .mayOverwrite("b"))
+        assertThat(claim.updatedFromStoredIdentities(List.of("a", "b", ClusterNameClaim.NO_IDENTITY), 3, "")
+                        .mayOverwriteReportOf("b"))
                 .isTrue();
     }
 }

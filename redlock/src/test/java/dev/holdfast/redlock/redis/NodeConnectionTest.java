@@ -51,7 +51,7 @@ class NodeConnectionTest {
             connection.abort();
 
             assertThatThrownBy(() -> {
-                        connection.write(new CommandArguments(Command.PING));
+                        connection.bufferCommand(new CommandArguments(Command.PING));
                         connection.flush();
                     })
                     .isInstanceOf(JedisConnectionException.class);

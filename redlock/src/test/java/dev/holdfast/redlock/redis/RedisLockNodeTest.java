@@ -127,7 +127,7 @@ class RedisLockNodeTest extends LockNodeContract {
 
     @Override
     protected void bar(String lock, String step) {
-        try (NodeConnection connection = new Handshake(nodeSet, 0).open(Optional.empty())) {
+        try (NodeConnection connection = new Handshake(nodeSet, 0).openConnection(Optional.empty())) {
             new PauseScript(nodeSet, 0, connection, lock).runSteps(1, "", _ -> step);
         }
     }

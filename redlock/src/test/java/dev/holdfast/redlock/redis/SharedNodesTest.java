@@ -100,9 +100,9 @@ class SharedNodesTest {
     @ParameterizedTest
     @MethodSource("servers")
     void functionsOfOtherVersionsAreKept(Path executable) throws Exception {
-        String old = Functions.CURRENT_LIBRARY.replaceAll("(holdfast_(?:[a-z]+_)?)[0-9a-f]{8}", "$101234567");
+        String old = Functions.CURRENT_LIBRARY_SOURCE.replaceAll("(holdfast_(?:[a-z]+_)?)[0-9a-f]{8}", "$101234567");
         byte[] both = Functions.file(Functions.toRdbFile(List.of(old)));
-        assertThat(Functions.parseLibraries(both)).containsExactly(old, Functions.CURRENT_LIBRARY);
+        assertThat(Functions.parseLibraries(both)).containsExactly(old, Functions.CURRENT_LIBRARY_SOURCE);
         assertThat(Functions.file(both)).isSameAs(both);
         assertThatThrownBy(() -> Functions.file(new byte[] {1, 2, 3})).isInstanceOf(IllegalArgumentException.class);
 

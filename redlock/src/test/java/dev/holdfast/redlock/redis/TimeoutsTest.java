@@ -19,7 +19,7 @@ class TimeoutsTest {
     }
 
     private long timeoutAt(long seconds) {
-        timeouts.onCheck(at(seconds), 0, at(seconds));
+        timeouts.detectProcessStallNanos(at(seconds), 0, at(seconds));
         return timeouts.requestTimeoutNanos(REQUEST, true);
     }
 
