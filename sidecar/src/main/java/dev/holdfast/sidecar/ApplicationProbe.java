@@ -35,7 +35,7 @@ final class ApplicationProbe implements AutoCloseable {
     private final Predicate<Exception> isStartupFailure;
 
     /** Whether the application is considered to be starting, so that failures are ignored until the next success. */
-    private boolean isStarting;
+    private boolean isApplicationStarting;
 
     /** Whether the election currently treats the application as healthy; null until that has been determined. */
     private @Nullable Boolean lastReportedHealthy;
@@ -48,13 +48,13 @@ final class ApplicationProbe implements AutoCloseable {
      */
     private long lastSeenFencingToken;
 
-    private @Nullable Tick programStartingSince;
+    private @Nullable Tick supervisedProgramStartingSince;
 
     /**
      * The current fencing token while the program that holdfast-run has started has not passed its first health check.
      * It is 0 at all other times.
      */
-    private volatile long startingTermToken;
+    private volatile long fencingTokenOfStartingProgram;
 
     private boolean isClosed;
     private volatile Optional<String> unhealthyReason = Optional.empty();
@@ -107,7 +107,7 @@ final class ApplicationProbe implements AutoCloseable {
      */
     Optional<String> unhealthyReason() {
         return unhealthyReason.or(() -> election.term()
-                .filter(term -> term.fencingToken() == startingTermToken && !term.isHandingOver())
+                .filter(term -> term.fencingToken() == fencingTokenOfStartingProgram && !term.isHandingOver())
                 .map(_ -> "the program does not pass appHealth yet"));
     }
 
@@ -138,18 +138,18 @@ final class ApplicationProbe implements AutoCloseable {
         long currentToken = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
         if (currentToken != lastSeenFencingToken) {
             lastSeenFencingToken = currentToken;
-            programStartingSince = election.now();
+            supervisedProgramStartingSince = election.now();
         }
         Optional<Exception> failure = lastSeenFencingToken == 0 ? Optional.empty() : probe(settings);
         if (failure.isEmpty()) {
-            programStartingSince = null;
+            supervisedProgramStartingSince = null;
         }
-        startingTermToken = programStartingSince == null ? 0 : lastSeenFencingToken;
-        if (programStartingSince == null) {
+        fencingTokenOfStartingProgram = supervisedProgramStartingSince == null ? 0 : lastSeenFencingToken;
+        if (supervisedProgramStartingSince == null) {
             return failure;
         }
         Duration timeout = settings.startupTimeout();
-        return Duration.ofNanos(election.now().leastSince(programStartingSince)).compareTo(timeout) < 0
+        return Duration.ofNanos(election.now().leastSince(supervisedProgramStartingSince)).compareTo(timeout) < 0
                 ? Optional.empty()
                 : failure.map(cause -> new IOException(
                         cause.getMessage() + "; the program has not passed the check within "
@@ -193,8 +193,8 @@ final class ApplicationProbe implements AutoCloseable {
 
     private synchronized void recordResult(Optional<Exception> failure) {
         consecutiveFailures = failure.isEmpty() ? 0 : consecutiveFailures + 1;
-        isStarting = failure.isPresent() && (isStarting || isStartupFailure.test(failure.get()));
-        boolean isDecided = failure.isEmpty() || (!isStarting && consecutiveFailures >= healthCheck.failureThreshold());
+        isApplicationStarting = failure.isPresent() && (isApplicationStarting || isStartupFailure.test(failure.get()));
+        boolean isDecided = failure.isEmpty() || (!isApplicationStarting && consecutiveFailures >= healthCheck.failureThreshold());
         boolean isHealthy = failure.isEmpty();
         if (isClosed || !isDecided || Boolean.valueOf(isHealthy).equals(lastReportedHealthy)) {
             return;

@@ -18,20 +18,20 @@ final class OrphanedKeys {
      * How long after a container restart no key is released. This gives an application that has persisted a lease id
      * time to use the key again.
      */
-    private static final Duration RECLAIM_GRACE_PERIOD = Duration.ofSeconds(10);
+    private static final Duration POST_RESTART_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private final KeyLeaseRegistry keyLeaseRegistry;
     private final Clock wallClock;
-    private volatile ContainerRestarts restarts = ContainerRestarts.NONE;
+    private volatile ContainerRestarts containerRestarts = ContainerRestarts.NONE;
 
     OrphanedKeys(KeyLeaseRegistry keyLeaseRegistry, Clock wallClock) {
         this.keyLeaseRegistry = keyLeaseRegistry;
         this.wallClock = wallClock;
     }
 
-    void onRestarts(ContainerRestarts updated) {
-        restarts = updated;
-        if (!updated.hasAnyRestartedSince(wallClock.instant().minus(RECLAIM_GRACE_PERIOD))) {
+    void onContainerRestarts(ContainerRestarts updated) {
+        containerRestarts = updated;
+        if (!updated.hasAnyRestartedSince(wallClock.instant().minus(POST_RESTART_GRACE_PERIOD))) {
             keysUnusedSinceRestart()
                     .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))
                     .forEach(KeyLease::abandon);
@@ -49,7 +49,7 @@ final class OrphanedKeys {
     private Stream<KeyLease> keysUnusedSinceRestart() {
         return keyLeaseRegistry.heldLeases().stream()
                 .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
-                .filter(key -> restarts.hasAnyRestartedSince(lastUsedAt(key)));
+                .filter(key -> containerRestarts.hasAnyRestartedSince(lastUsedAt(key)));
     }
 
     private Instant lastUsedAt(KeyLease key) {

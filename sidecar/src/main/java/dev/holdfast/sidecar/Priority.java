@@ -34,61 +34,61 @@ final class Priority {
      * How often this pod checks whether another pod is waiting for the lock, while it holds a lock that its own
      * application has never requested.
      */
-    private static final long WAITER_CHECK_INTERVAL_NANOS =
+    private static final long WAITING_POD_CHECK_INTERVAL_NANOS =
             Duration.ofMillis(1500).toNanos();
 
     private final Election election;
     private final Environment environment;
-    private final Runnable onFlagsChanged;
+    private final Runnable onPodConditionFlagsChanged;
 
     /**
      * Whether the pod may lower its priority or hand over because its application crashes or does not request the lock.
      * False with the start policy {@code WhenHeld}, because the containers would keep running after a hand-over.
      */
-    private final boolean appliesApplicationRules;
+    private final boolean canApplicationLowerPriority;
 
     private Optional<IdleUntil> idleUntil = Optional.empty();
-    private Standing podPriority = Standing.WORKS;
+    private Standing priorityFromContainerState = Standing.WORKS;
     private WorkerReport workerReport = WorkerReport.INITIAL;
     private boolean isCpuStarved;
-    private boolean isUnreachable;
+    private boolean isUnreachableFromKubernetes;
     private boolean wasNeverReady;
     private boolean hasHandOverTimeout;
-    private boolean isWaiterCheckPending;
-    private volatile Set<Flag> flags = Set.of();
+    private boolean isWaitingPodCheckPending;
+    private volatile Set<Flag> podConditionFlags = Set.of();
 
     /**
      * Creates the priority. Call it before the election starts.
      *
-     * @param onFlagsChanged runs after each change of {@link #flags}, on any thread
+     * @param onPodConditionFlagsChanged runs after each change of {@link #podConditionFlags}, on any thread
      */
-    Priority(Election election, StartPolicy start, Environment environment, Runnable onFlagsChanged) {
+    Priority(Election election, StartPolicy start, Environment environment, Runnable onPodConditionFlagsChanged) {
         this.election = election;
         this.environment = environment;
-        this.onFlagsChanged = onFlagsChanged;
-        this.appliesApplicationRules = !start.mayWorkWithoutPolling();
+        this.onPodConditionFlagsChanged = onPodConditionFlagsChanged;
+        this.canApplicationLowerPriority = !start.mayWorkWithoutPolling();
         election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired) {
-                scheduleWaiterCheck();
+                scheduleWaitingPodCheck();
             }
         });
     }
 
     synchronized void setIdleUntil(Optional<IdleUntil> updated) {
-        idleUntil = updated.filter(_ -> appliesApplicationRules);
+        idleUntil = updated.filter(_ -> canApplicationLowerPriority);
         publishPriorityAndFlags();
-        scheduleWaiterCheck();
+        scheduleWaitingPodCheck();
     }
 
-    /** Records whether the lock sets a hand-over timeout. This affects only {@link #flags}, not the priority. */
+    /** Records whether the lock sets a hand-over timeout. This affects only {@link #podConditionFlags}, not the priority. */
     synchronized void setHasHandOverTimeout(boolean isSet) {
         hasHandOverTimeout = isSet;
         publishPriorityAndFlags();
     }
 
     /** Sets the priority that follows from the state of the pod's containers. */
-    synchronized void setPodPriority(Standing updated) {
-        podPriority = updated;
+    synchronized void setPriorityFromContainerState(Standing updated) {
+        priorityFromContainerState = updated;
         publishPriorityAndFlags();
     }
 
@@ -115,14 +115,14 @@ final class Priority {
      * Records whether the operator has marked this pod as unreachable; see {@link UnreachableWatch}. With
      * {@code WhenHeld}, that only lets other standbys go first, and causes no hand-over.
      */
-    synchronized void setUnreachable(boolean updated) {
-        isUnreachable = updated;
+    synchronized void setUnreachableFromKubernetes(boolean updated) {
+        isUnreachableFromKubernetes = updated;
         publishPriorityAndFlags();
     }
 
     /** Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. */
     synchronized void yieldToReachablePod() {
-        if (appliesApplicationRules) {
+        if (canApplicationLowerPriority) {
             election.term()
                     .filter(term -> !term.isHandingOver())
                     .ifPresent(term -> election.isBetterWaiting(maxPriorityWhileUnreachable())
@@ -136,84 +136,84 @@ final class Priority {
      * and counts as degraded, which ranks above idle.
      */
     private Standing maxPriorityWhileUnreachable() {
-        return hasIdleCondition(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
+        return isIdleUntilSetTo(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
     }
 
     /**
      * The status flags that this lock's pod condition reports to the operator and the kubectl plugin. This method is
      * not synchronized, so it can be called while holding any other monitor.
      */
-    Set<Flag> flags() {
-        return flags;
+    Set<Flag> podConditionFlags() {
+        return podConditionFlags;
     }
 
     /**
      * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, because a
      * standby runs no program there, so its readiness says nothing.
      */
-    synchronized boolean isIdleUntilReady() {
-        return hasIdleCondition(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
+    synchronized boolean isIdleBecauseNeverReady() {
+        return isIdleUntilSetTo(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
     }
 
-    private boolean isIdleUntilRequested() {
-        return hasIdleCondition(IdleUntil.Asked) && workerReport.demand() == Demand.NONE;
+    private boolean isIdleBecauseLockNeverRequested() {
+        return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.NONE;
     }
 
     /**
      * Whether this pod's application keeps requesting the lock. If so, a holder whose application has never requested
      * the lock should hand it over to this pod.
      */
-    private boolean isWaitingForLock() {
-        return hasIdleCondition(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
+    private boolean isApplicationWaitingForLock() {
+        return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
     }
 
-    private boolean hasIdleCondition(IdleUntil condition) {
+    private boolean isIdleUntilSetTo(IdleUntil condition) {
         return idleUntil.equals(Optional.of(condition));
     }
 
     private Standing computePriority() {
-        if (podPriority == Standing.LEAVING || podPriority == Standing.FAILING) {
-            return podPriority;
+        if (priorityFromContainerState == Standing.LEAVING || priorityFromContainerState == Standing.FAILING) {
+            return priorityFromContainerState;
         }
-        if (appliesApplicationRules && workerReport.areAllWorkersGone()) {
+        if (canApplicationLowerPriority && workerReport.areAllWorkersGone()) {
             return Standing.FAILING;
         }
-        if (podPriority == Standing.STARTING) {
+        if (priorityFromContainerState == Standing.STARTING) {
             // If the application is requesting the lock but the pod still counts as starting, it has crashed recently.
             // It must still rank above a pod whose application has never requested the lock.
-            return isWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
+            return isApplicationWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
         }
-        if (isIdleUntilRequested() || isIdleUntilReady()) {
+        if (isIdleBecauseLockNeverRequested() || isIdleBecauseNeverReady()) {
             return Standing.IDLE;
         }
         boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasFailedToStart();
-        return isCpuStarved || (appliesApplicationRules && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
+        return isCpuStarved || (canApplicationLowerPriority && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
     }
 
-    private boolean isFlagSet(Flag flag) {
+    private boolean isPodConditionFlagSet(Flag flag) {
         return switch (flag) {
             case WITHOUT_WORKER -> workerReport.status() == Status.ABSENT;
-            case FAILING -> podPriority == Standing.FAILING;
-            case NEVER_ASKED -> appliesApplicationRules && workerReport.demand() == Demand.NONE;
-            case ASKING -> isWaitingForLock() || workerReport.status() == Status.PRESENT;
+            case FAILING -> priorityFromContainerState == Standing.FAILING;
+            case NEVER_ASKED -> canApplicationLowerPriority && workerReport.demand() == Demand.NONE;
+            case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.PRESENT;
             case HAND_OVER_TIMEOUT -> hasHandOverTimeout;
             case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
         };
     }
 
     private void publishPriorityAndFlags() {
-        Standing best = isUnreachable ? maxPriorityWhileUnreachable() : Standing.WORKS;
-        election.stand(Collections.max(List.of(computePriority(), best)), isWaitingForLock());
-        Set<Flag> updated = Stream.of(Flag.values()).filter(this::isFlagSet).collect(Collectors.toUnmodifiableSet());
-        if (!updated.equals(flags)) {
-            flags = updated;
-            environment.after(0, onFlagsChanged); // Deferred: PodConditions calls this class under its own monitor.
+        Standing best = isUnreachableFromKubernetes ? maxPriorityWhileUnreachable() : Standing.WORKS;
+        election.stand(Collections.max(List.of(computePriority(), best)), isApplicationWaitingForLock());
+        Set<Flag> updated = Stream.of(Flag.values()).filter(this::isPodConditionFlagSet).collect(Collectors.toUnmodifiableSet());
+        if (!updated.equals(podConditionFlags)) {
+            podConditionFlags = updated;
+            environment.after(0, onPodConditionFlagsChanged); // Deferred: PodConditions calls this class under its own monitor.
         }
     }
 
     /** The current term, if the application has never requested the lock and no hand-over has begun. */
-    private synchronized Optional<ActiveTerm> idleTerm() {
-        return election.term().filter(term -> isIdleUntilRequested() && !term.isHandingOver());
+    private synchronized Optional<ActiveTerm> currentTermIfNeverRequested() {
+        return election.term().filter(term -> isIdleBecauseLockNeverRequested() && !term.isHandingOver());
     }
 
     /**
@@ -221,13 +221,13 @@ final class Priority {
      * has never requested it. The checks of all locks are aligned to the same instants, so that the process wakes up
      * only once per interval.
      */
-    private synchronized void scheduleWaiterCheck() {
-        if (!isWaiterCheckPending && idleTerm().isPresent()) {
-            isWaiterCheckPending = true;
+    private synchronized void scheduleWaitingPodCheck() {
+        if (!isWaitingPodCheckPending && currentTermIfNeverRequested().isPresent()) {
+            isWaitingPodCheckPending = true;
             environment.after(
-                    WAITER_CHECK_INTERVAL_NANOS
-                            - Math.floorMod(environment.now().monotonic(), WAITER_CHECK_INTERVAL_NANOS),
-                    () -> election.findRequestingWaiter().thenAccept(this::onWaiterCheckResult));
+                    WAITING_POD_CHECK_INTERVAL_NANOS
+                            - Math.floorMod(environment.now().monotonic(), WAITING_POD_CHECK_INTERVAL_NANOS),
+                    () -> election.findRequestingWaiter().thenAccept(this::onWaitingPodCheckResult));
         }
     }
 
@@ -236,12 +236,12 @@ final class Priority {
      * Priority alone might select the wrong pod, because older sidecar versions report the highest priority even if
      * their application has never requested the lock.
      */
-    private synchronized void onWaiterCheckResult(Optional<String> waiter) {
-        waiter.ifPresent(successor -> idleTerm()
+    private synchronized void onWaitingPodCheckResult(Optional<String> waiter) {
+        waiter.ifPresent(successor -> currentTermIfNeverRequested()
                 .ifPresent(term ->
                         election.handOver(term.fencingToken(), successor, () -> confirmIdleHandOver(successor))));
-        isWaiterCheckPending = false;
-        scheduleWaiterCheck();
+        isWaitingPodCheckPending = false;
+        scheduleWaitingPodCheck();
     }
 
     /**
@@ -250,7 +250,7 @@ final class Priority {
      * meanwhile.
      */
     private boolean confirmIdleHandOver(String successor) {
-        if (idleTerm().isEmpty()) {
+        if (currentTermIfNeverRequested().isEmpty()) {
             return false;
         }
         log.atInfo()

@@ -28,8 +28,8 @@ final class ServedLeader implements ServedLock {
     private final StartPolicy startPolicy;
     private final Runnable onHealthCheckPassed;
     private volatile LockConfig config;
-    private volatile @Nullable ApplicationProbe probe;
-    private volatile boolean isResumed;
+    private volatile @Nullable ApplicationProbe healthProbe;
+    private volatile boolean hasResumedSavedLease;
     private final Priority priority;
 
     /** @param onHealthCheckPassed runs after each health check that succeeds */
@@ -68,9 +68,9 @@ final class ServedLeader implements ServedLock {
     }
 
     @Override
-    public long resume() {
-        isResumed = election.resume().join();
-        return isResumed ? 1 : 0;
+    public long resumeSavedLeases() {
+        hasResumedSavedLease = election.resume().join();
+        return hasResumedSavedLease ? 1 : 0;
     }
 
     /**
@@ -85,9 +85,9 @@ final class ServedLeader implements ServedLock {
         priority.setIdleUntil(config.idleUntil());
         priority.setHasHandOverTimeout(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
-            boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || isResumed;
+            boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || hasResumedSavedLease;
             election.allow(Condition.HEALTHY, presumedHealthy);
-            startProbe(health, presumedHealthy);
+            startHealthProbe(health, presumedHealthy);
         });
         election.start();
     }
@@ -112,30 +112,30 @@ final class ServedLeader implements ServedLock {
 
     private void applyHealthCheckChange(Optional<AppHealth> updated) {
         if (updated.isEmpty()) {
-            stopProbe();
+            stopHealthProbe();
             election.allow(Condition.HEALTHY, true);
-        } else if (probe != null) {
-            probe.updateSettings(updated.get());
+        } else if (healthProbe != null) {
+            healthProbe.updateSettings(updated.get());
         } else {
             // This pod may lead already. It keeps the lock until the probe reports the application as unhealthy.
-            startProbe(updated.get(), true);
+            startHealthProbe(updated.get(), true);
         }
     }
 
-    private void startProbe(AppHealth health, boolean presumedHealthy) {
-        probe = new ApplicationProbe(
+    private void startHealthProbe(AppHealth health, boolean presumedHealthy) {
+        healthProbe = new ApplicationProbe(
                 election, health, presumedHealthy, startPolicy::isStartupFailure, onHealthCheckPassed);
-        probe.start();
+        healthProbe.start();
     }
 
     Optional<String> unhealthyReason() {
-        return Optional.ofNullable(probe).flatMap(ApplicationProbe::unhealthyReason);
+        return Optional.ofNullable(healthProbe).flatMap(ApplicationProbe::unhealthyReason);
     }
 
-    synchronized void stopProbe() {
-        if (probe != null) {
-            probe.close();
-            probe = null;
+    synchronized void stopHealthProbe() {
+        if (healthProbe != null) {
+            healthProbe.close();
+            healthProbe = null;
         }
     }
 

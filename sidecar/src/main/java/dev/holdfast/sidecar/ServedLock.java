@@ -16,7 +16,7 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
     /**
      * Resumes the leases that the previous sidecar process saved, and returns their count. It does not wait for Redis.
      */
-    long resume();
+    long resumeSavedLeases();
 
     /** Starts campaigning. Called after the API has started listening. */
     default void start() {}
@@ -37,7 +37,7 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
      *
      * @return a future that completes when the roster is updated, or at once if the lock has no roster
      */
-    default CompletableFuture<Void> leaveRoster() {
+    default CompletableFuture<Void> leaveShardRoster() {
         return CompletableFuture.completedFuture(null);
     }
 

@@ -31,9 +31,9 @@ import org.slf4j.LoggerFactory;
 /**
  * All locks that this sidecar serves. Thread-safe.
  *
- * @param engines the lock engine of each node set, by the set's uid
+ * @param enginesByNodeSetUid the lock engine of each node set, by the set's uid
  */
-record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
+record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUid) {
 
     private static final Logger log = LoggerFactory.getLogger("config");
 
@@ -53,12 +53,12 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Resumes the leases that the previous sidecar process saved. It does not wait for Redis. */
-    SavedState.ResumedLeases resume(SidecarMetrics metrics) {
+    SavedState.ResumedLeases resumeSavedLeases(SidecarMetrics metrics) {
         List<String> resumedLeaderLocks = new ArrayList<>();
         long keys = 0;
         long shards = 0;
         for (ServedLock lock : all) {
-            long resumed = lock.resume();
+            long resumed = lock.resumeSavedLeases();
             metrics.recordResumed(lock.name(), resumed);
             switch (lock) {
                 case ServedLeader _ when resumed > 0 -> resumedLeaderLocks.add(lock.name());
@@ -76,8 +76,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .sorted(Comparator.comparing(Shards::lock))
                 .toList();
         if (sharded.size() > 1) {
-            sharded.forEach(lock -> lock.observe(() -> balanceAcrossLocks(sharded)));
-            balanceAcrossLocks(sharded);
+            sharded.forEach(lock -> lock.observe(() -> balanceShardsAcrossLocks(sharded)));
+            balanceShardsAcrossLocks(sharded);
         }
         all.forEach(ServedLock::start);
     }
@@ -87,7 +87,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         ofType(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
-                    Roster roster = Objects.requireNonNull(engines.get(uid)).unreachableMarksRoster();
+                    Roster roster = Objects.requireNonNull(enginesByNodeSetUid.get(uid)).unreachableMarksRoster();
                     new UnreachableWatch(roster, pod::resendAll, environment, locks).start();
                 });
     }
@@ -96,7 +96,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
      * Gives each Shards lock a different starting offset for its round-robin assignment of shards, so that the same
      * pods do not get the extra shards of every lock.
      */
-    private static void balanceAcrossLocks(List<Shards> locks) {
+    private static void balanceShardsAcrossLocks(List<Shards> locks) {
         int earlier = 0;
         for (Shards lock : locks) {
             lock.spreadAfter(earlier);
@@ -108,7 +108,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     void applyConfigChange(LockConfig before, LockConfig updated) {
         String name = updated.lock().name();
         if (!updated.sharing().equals(before.sharing())) {
-            updated.sharing().ifPresent(sharing -> applyClusterChange(updated, sharing));
+            updated.sharing().ifPresent(sharing -> applySharingClustersChange(updated, sharing));
         }
         all.stream().filter(lock -> lock.name().equals(name)).forEach(lock -> lock.applyConfigChange(before, updated));
         log.atInfo()
@@ -128,8 +128,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
      * Applies a changed list of the clusters that share a node set. All locks of the set use one engine and carry the
      * same list, so the calls for the second and later locks have no effect.
      */
-    private void applyClusterChange(LockConfig lock, Sharing sharing) {
-        Objects.requireNonNull(engines.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
+    private void applySharingClustersChange(LockConfig lock, Sharing sharing) {
+        Objects.requireNonNull(enginesByNodeSetUid.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
         log.atInfo()
                 .addKeyValue("lock", lock.lock().name())
                 .addKeyValue("clusters", String.join(",", sharing.clusters()))
@@ -141,16 +141,16 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Sets, for all Leader locks, the priority that follows from the state of this pod's containers. */
-    void setPodPriority(Standing podPriority) {
-        ofType(ServedLeader.class).forEach(lock -> lock.priority().setPodPriority(podPriority));
+    void setPriorityFromContainerState(Standing podPriority) {
+        ofType(ServedLeader.class).forEach(lock -> lock.priority().setPriorityFromContainerState(podPriority));
     }
 
     void setHasBeenReady(boolean hasBeenReady) {
         ofType(ServedLeader.class).forEach(lock -> lock.priority().setHasBeenReady(hasBeenReady));
     }
 
-    boolean isAnyIdleUntilReady() {
-        return ofType(ServedLeader.class).anyMatch(lock -> lock.priority().isIdleUntilReady());
+    boolean isIdleForAnyLockBecauseNeverReady() {
+        return ofType(ServedLeader.class).anyMatch(lock -> lock.priority().isIdleBecauseNeverReady());
     }
 
     void onWorkerReport(String name, WorkerReport report) {
@@ -181,7 +181,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
      */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
         CompletableFuture<Void> gone = CompletableFuture.allOf(
-                all.stream().map(ServedLock::leaveRoster).toArray(CompletableFuture[]::new));
+                all.stream().map(ServedLock::leaveShardRoster).toArray(CompletableFuture[]::new));
         elections().forEach(stopElection);
         return gone;
     }

@@ -23,7 +23,7 @@ record ServedMutex(Mutex mutex) implements ServedLock {
     }
 
     @Override
-    public long resume() {
+    public long resumeSavedLeases() {
         return mutex.resume().stream().filter(CompletableFuture::join).count();
     }
 

@@ -25,7 +25,7 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
     }
 
     @Override
-    public long resume() {
+    public long resumeSavedLeases() {
         return elections().stream()
                 .map(Election::resume)
                 .filter(CompletableFuture::join)
@@ -57,7 +57,7 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
     }
 
     @Override
-    public CompletableFuture<Void> leaveRoster() {
+    public CompletableFuture<Void> leaveShardRoster() {
         return shards.stop();
     }
 

@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
 record Shutdown(
         Environment environment,
         ServedLocks locks,
-        KeyLeaseRegistry leases,
-        Optional<PodConditions> conditions,
+        KeyLeaseRegistry keyLeaseRegistry,
+        Optional<PodConditions> podConditions,
         PodTerminationWatch podTermination,
         SavedState savedState,
         StartPolicy startPolicy) {
@@ -48,25 +48,25 @@ record Shutdown(
     private static final Duration SLOW_API_SERVER_EXTRA_TIMEOUT = Duration.ofSeconds(4);
 
     /** The approximate time from this process's exit until the kubelet reports that the pod has terminated. */
-    private static final Duration KUBELET_REPORT_DELAY = Duration.ofSeconds(1);
+    private static final Duration KUBELET_TERMINATION_REPORT_DELAY = Duration.ofSeconds(1);
 
     /**
      * How long shutdown waits for outstanding Redis requests, such as lock releases, before it closes the connections.
      */
-    private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration REDIS_DRAIN_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * How long shutdown waits for Redis to remove this pod from the member lists of its Shards locks. After a timeout,
      * the pod's entries expire by themselves.
      */
-    private static final Duration ROSTER_LEAVE_TIMEOUT = Duration.ofMillis(500);
+    private static final Duration SHARD_ROSTER_LEAVE_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration INITIAL_POD_POLL_DELAY = Duration.ofMillis(100);
 
     /**
      * How long the sidecar waits, before a restart, to leave the Redis wait queue of each lock that it does not hold.
      */
-    private static final Duration QUEUE_LEAVE_TIMEOUT = Duration.ofMillis(100);
+    private static final Duration WAIT_QUEUE_LEAVE_TIMEOUT = Duration.ofMillis(100);
 
     /**
      * Runs the shutdown, and blocks until the process may exit.
@@ -75,12 +75,12 @@ record Shutdown(
      * @param hasRequestedRestart whether this process has failed its liveness probe on purpose
      */
     void run(Tick sigtermAt, boolean hasRequestedRestart) {
-        locks.ofType(ServedLeader.class).forEach(ServedLeader::stopProbe);
+        locks.ofType(ServedLeader.class).forEach(ServedLeader::stopHealthProbe);
         boolean holds = locks.elections().anyMatch(Shutdown::isLeading)
-                || !leases.heldLeases().isEmpty();
+                || !keyLeaseRegistry.heldLeases().isEmpty();
         if (holds
-                && conditions.isPresent()
-                && isOnlySidecarReplaced(conditions.get(), hasRequestedRestart, sigtermAt)
+                && podConditions.isPresent()
+                && isOnlySidecarReplaced(podConditions.get(), hasRequestedRestart, sigtermAt)
                 && savedState.prepareRestart()) {
             prepareSidecarRestart();
         } else {
@@ -125,12 +125,12 @@ record Shutdown(
     private void prepareSidecarRestart() {
         // Stop acquiring. A lock acquired now would sit unused until the next sidecar starts, although another pod
         // could work.
-        leases.stopAcquiring();
+        keyLeaseRegistry.stopAcquiring();
         locks.all().forEach(ServedLock::stopAcquiring);
         List<Election> following =
                 locks.elections().filter(election -> !isLeading(election)).toList();
         following.forEach(Election::stop);
-        following.forEach(election -> election.await(QUEUE_LEAVE_TIMEOUT));
+        following.forEach(election -> election.await(WAIT_QUEUE_LEAVE_TIMEOUT));
         savedState.renewAllLeases();
         log.info("only the sidecar is replaced; the next process resumes the leases");
     }
@@ -144,8 +144,8 @@ record Shutdown(
     private void handOverAll(Tick sigtermAt) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
         CompletableFuture<Void> rostersLeft = locks.stop(election -> election.stop(killed));
-        CompletableFuture<Void> keysEnded = leases.stop();
-        CompletableFuture<Boolean> hasEnded = conditions
+        CompletableFuture<Void> keysEnded = keyLeaseRegistry.stop();
+        CompletableFuture<Boolean> hasEnded = podConditions
                 .map(pod ->
                         pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayImageChangeExplainSigterm()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
@@ -154,8 +154,8 @@ record Shutdown(
         } else {
             Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
-            locks.engines().values().forEach(engine -> engine.expireAfter(left));
-            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKillImminent() && validityOutlastsPod()) {
+            locks.enginesByNodeSetUid().values().forEach(engine -> engine.expireAfter(left));
+            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKillImminent() && grantedValidityOutlastsPod()) {
                 serveLastRequests(sigtermAt);
                 return;
             }
@@ -165,18 +165,18 @@ record Shutdown(
                     Thread.ofVirtual().name("release").start(this::releaseAll);
                 }
             });
-            conditions.ifPresent(pod -> releaseWhenPodFinishes(pod, INITIAL_POD_POLL_DELAY));
+            podConditions.ifPresent(pod -> releaseWhenPodFinishes(pod, INITIAL_POD_POLL_DELAY));
             locks.elections().forEach(election -> election.await(LeaseTiming.LONGEST));
             keysEnded.join();
             rostersLeft
-                    .completeOnTimeout(null, ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                    .completeOnTimeout(null, SHARD_ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
-        Collection<Redlock> engines = locks.engines().values();
+        Collection<Redlock> engines = locks.enginesByNodeSetUid().values();
         // Draining also releases a lock that the Redis nodes granted just as the signal arrived. Otherwise the next
         // holder would have to wait for that lease to expire.
         CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
-                .completeOnTimeout(null, DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .completeOnTimeout(null, REDIS_DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
     }
@@ -185,9 +185,9 @@ record Shutdown(
      * Whether the application was guaranteed a lock or shard beyond the time at which the kubelet is expected to report
      * the pod as terminated. Always false while this pod holds keys of a Mutex lock.
      */
-    private boolean validityOutlastsPod() {
-        Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_REPORT_DELAY);
-        return leases.heldLeases().isEmpty()
+    private boolean grantedValidityOutlastsPod() {
+        Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_TERMINATION_REPORT_DELAY);
+        return keyLeaseRegistry.heldLeases().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
     }
 
@@ -205,7 +205,7 @@ record Shutdown(
     }
 
     private void releaseAll() {
-        leases.close();
+        keyLeaseRegistry.close();
         // Each release blocks, so they run in parallel.
         try (ExecutorService closing = Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("release").factory())) {

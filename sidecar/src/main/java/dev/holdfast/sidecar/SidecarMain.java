@@ -138,16 +138,16 @@ public final class SidecarMain {
         });
         OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
         OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.systemUTC());
-        pod.observe(view -> environment.after(0, () -> orphans.onRestarts(view.restarts())));
+        pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.restarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
-        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isAnyIdleUntilReady).start();
+        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isIdleForAnyLockBecauseNeverReady).start();
         this.podWatch = startPolicy.startPodWatch(
                 environment,
                 pod,
                 locks.leaderElections(),
-                locks::setPodPriority,
+                locks::setPriorityFromContainerState,
                 podConditions.flatMap(_ -> savedState.restartMarkerFile()));
         this.configWatch =
                 new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
@@ -170,7 +170,7 @@ public final class SidecarMain {
             // would complete the init container and let the application start without its locks.
             AtomicReference<Runnable> onSignal = installShutdownHook();
             PreboundSocketTransport sockets = PreboundSocketTransport.open(
-                    SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
+                    SidecarConfig.apiAddress(System.getenv()), healthAddressToBindEarly(System.getenv()));
             SidecarConfig config = SidecarConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the sidecar starts");
             SidecarMain sidecar = new SidecarMain(config, sockets);
@@ -206,7 +206,7 @@ public final class SidecarMain {
      * Returns the health server's address if it should be bound before the configuration is read; otherwise empty.
      * Binding early keeps an early call of the {@code preStop} hook from being refused.
      */
-    private static Optional<InetSocketAddress> earlyHealthAddress(Map<String, String> variables) {
+    private static Optional<InetSocketAddress> healthAddressToBindEarly(Map<String, String> variables) {
         return variables.containsKey(SidecarVariables.HEALTH_ADDRESS) || !StartPolicy.opensHealthPortEarly(variables)
                 ? Optional.empty()
                 : Optional.of(new InetSocketAddress(SidecarConfig.healthPort(variables)));
@@ -266,7 +266,7 @@ public final class SidecarMain {
                 startPolicy,
                 environment,
                 () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
-        podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::flags));
+        podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::podConditionFlags));
         metrics.add(election);
         election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
         return new ServedLeader(election, priority, lock, startPolicy, () -> podWatch.onApplicationActivity());
@@ -306,7 +306,7 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        savedState.resume(() -> locks.resume(metrics));
+        savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onCall(podWatch::onApplicationActivity);
         if (startPolicy.delaysHandOvers()) {
             apiForDelayedHandOvers = Optional.of(api);

@@ -16,7 +16,7 @@ import java.util.Optional;
 final class StartupQuorumGate {
 
     /** The longest delay of the application's start, so that a Redis outage does not block a rollout. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(15);
+    private static final Duration MAX_STARTUP_DELAY = Duration.ofSeconds(15);
 
     private final Environment environment;
     private final Tick startedAt;
@@ -28,7 +28,7 @@ final class StartupQuorumGate {
 
     /** Returns why the application must not start yet; empty if it may start. */
     Optional<String> startupBlockReason(Collection<Redlock> nodeSets) {
-        boolean hasTimedOut = environment.now().leastSince(startedAt) >= TIMEOUT.toNanos();
+        boolean hasTimedOut = environment.now().leastSince(startedAt) >= MAX_STARTUP_DELAY.toNanos();
         return hasTimedOut || nodeSets.stream().allMatch(StartupQuorumGate::hasQuorum)
                 ? Optional.empty()
                 : Optional.of("the sidecar has not reached a quorum of its Redis nodes yet");

@@ -34,7 +34,7 @@ final class UnreachableWatch {
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private final Roster unreachableMarks;
+    private final Roster unreachableMarksInRedis;
     private final Supplier<CompletableFuture<?>> resendPodConditions;
     private final Environment environment;
     private final Map<String, Priority> priorityByLock;
@@ -43,7 +43,7 @@ final class UnreachableWatch {
      * The locks for which the operator has marked this pod as unreachable. Each future completes when the API server
      * has responded to this pod again.
      */
-    private final Map<String, CompletableFuture<?>> apiResponseByMarkedLock = new HashMap<>();
+    private final Map<String, CompletableFuture<?>> apiServerResponseByUnreachableLock = new HashMap<>();
 
     private boolean isPolling;
 
@@ -55,18 +55,18 @@ final class UnreachableWatch {
      * @param priorityByLock the priority of each Leader lock, by the lock's name
      */
     UnreachableWatch(
-            Roster unreachableMarks,
+            Roster unreachableMarksInRedis,
             Supplier<CompletableFuture<?>> resendPodConditions,
             Environment environment,
             Map<String, Priority> priorityByLock) {
-        this.unreachableMarks = unreachableMarks;
+        this.unreachableMarksInRedis = unreachableMarksInRedis;
         this.resendPodConditions = resendPodConditions;
         this.environment = environment;
         this.priorityByLock = Map.copyOf(priorityByLock);
     }
 
     void start() {
-        unreachableMarks.watch(() -> readMarks(markedLocks -> markedLocks.ifPresent(this::applyMarks)));
+        unreachableMarksInRedis.watch(() -> readUnreachableMarks(markedLocks -> markedLocks.ifPresent(this::applyUnreachableMarks)));
     }
 
     /**
@@ -74,17 +74,17 @@ final class UnreachableWatch {
      * a quorum. The callback runs on a timer thread, because it is synchronized and the engine's threads must not
      * block.
      */
-    private void readMarks(Consumer<Optional<Set<String>>> onRead) {
-        unreachableMarks.enlist(
+    private void readUnreachableMarks(Consumer<Optional<Set<String>>> onRead) {
+        unreachableMarksInRedis.enlist(
                 "", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 
-    private synchronized void applyMarks(Set<String> markedLocks) {
+    private synchronized void applyUnreachableMarks(Set<String> markedLocks) {
         priorityByLock.forEach((lock, priority) -> {
-            CompletableFuture<?> response = apiResponseByMarkedLock.get(lock);
+            CompletableFuture<?> response = apiServerResponseByUnreachableLock.get(lock);
             if (response == null && markedLocks.contains(lock)) {
-                apiResponseByMarkedLock.put(lock, resendPodConditions.get());
-                priority.setUnreachable(true);
+                apiServerResponseByUnreachableLock.put(lock, resendPodConditions.get());
+                priority.setUnreachableFromKubernetes(true);
                 log.atWarn()
                         .addKeyValue("lock", lock)
                         .log("the operator cannot reach this pod through Kubernetes, so other pods go first;"
@@ -92,21 +92,21 @@ final class UnreachableWatch {
             } else if (response != null && response.isDone() && !markedLocks.contains(lock)) {
                 // A missing mark does not prove that the pod is reachable, because the mark also disappears when the
                 // Pod object is deleted. So the API server must have responded too.
-                apiResponseByMarkedLock.remove(lock);
-                priority.setUnreachable(false);
+                apiServerResponseByUnreachableLock.remove(lock);
+                priority.setUnreachableFromKubernetes(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");
             }
         });
-        if (!isPolling && !apiResponseByMarkedLock.isEmpty()) {
+        if (!isPolling && !apiServerResponseByUnreachableLock.isEmpty()) {
             isPolling = true;
-            environment.after(POLL_INTERVAL_NANOS, () -> readMarks(this::onPollResult));
+            environment.after(POLL_INTERVAL_NANOS, () -> readUnreachableMarks(this::onPollResult));
         }
     }
 
     private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
-        applyMarks(markedLocks.orElseGet(() -> Set.copyOf(apiResponseByMarkedLock.keySet())));
-        apiResponseByMarkedLock
+        applyUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerResponseByUnreachableLock.keySet())));
+        apiServerResponseByUnreachableLock
                 .keySet()
                 .forEach(
                         lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());

@@ -49,7 +49,7 @@ class OrphanedKeysTest {
             var run = new ContainerRestarts.PreviousRun(
                     Optional.of(Instant.ofEpochSecond(started)), Optional.of(Instant.ofEpochSecond(restarted)));
 
-            orphans.onRestarts(new ContainerRestarts(
+            orphans.onContainerRestarts(new ContainerRestarts(
                     hasSecondContainer
                             ? List.of(run, new ContainerRestarts.PreviousRun(Optional.empty(), Optional.empty()))
                             : List.of(run)));

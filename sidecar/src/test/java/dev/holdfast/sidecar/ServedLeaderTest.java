@@ -113,12 +113,12 @@ class ServedLeaderTest {
         Priority priority = start(start).priority();
 
         priority.setIdleUntil(Optional.ofNullable(until));
-        priority.setPodPriority(ofPod);
+        priority.setPriorityFromContainerState(ofPod);
         priority.onWorkerReport(new WorkerReport(Status.UNUSED, History.NONE, false, false, demand));
         priority.setHasBeenReady(hasBeenReady);
 
         assertThat(standing()).isEqualTo(expected);
-        assertThat(priority.flags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
+        assertThat(priority.podConditionFlags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
     }
 
     @ParameterizedTest
@@ -152,11 +152,11 @@ class ServedLeaderTest {
 
         leader.applyConfigChange(usual, longer);
         assertThat(election.handOverTimeout()).hasMinutes(5);
-        assertThat(leader.priority().flags()).contains(Flag.HAND_OVER_TIMEOUT);
+        assertThat(leader.priority().podConditionFlags()).contains(Flag.HAND_OVER_TIMEOUT);
 
         leader.applyConfigChange(longer, usual);
         assertThat(election.handOverTimeout()).hasSeconds(30);
-        assertThat(leader.priority().flags()).doesNotContain(Flag.HAND_OVER_TIMEOUT);
+        assertThat(leader.priority().podConditionFlags()).doesNotContain(Flag.HAND_OVER_TIMEOUT);
     }
 
     @Test
@@ -177,7 +177,7 @@ class ServedLeaderTest {
 
         priority.onWorkerReport(workers(Status.LEAVING, false));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        priority.setPodPriority(ofPod);
+        priority.setPriorityFromContainerState(ofPod);
         assertThat(standing()).isEqualTo(withoutWorkers);
         priority.onWorkerReport(workers(Status.PRESENT, false));
         assertThat(standing()).isEqualTo(ofPod);
@@ -208,7 +208,7 @@ class ServedLeaderTest {
     @Test
     void podThatCannotStartStaysLastWhateverItsCpu() {
         Priority priority = start(Start.WhenHeld).priority();
-        priority.setPodPriority(Standing.FAILING);
+        priority.setPriorityFromContainerState(Standing.FAILING);
 
         priority.setCpuStarved(true);
         priority.setCpuStarved(false);

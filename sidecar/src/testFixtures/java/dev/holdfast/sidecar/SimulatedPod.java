@@ -65,8 +65,8 @@ final class SimulatedPod implements WorkerHost {
         this.priority = new Priority(election, start, process, () -> {});
         this.workerCoordinator = new WorkerCoordinator(start.leaderLockKind(), this, WorkerReport.History.NONE);
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
-        priority.setPodPriority(Standing.STARTING);
-        process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPodPriority(Standing.WORKS));
+        priority.setPriorityFromContainerState(Standing.STARTING);
+        process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPriorityFromContainerState(Standing.WORKS));
         election.observe(_ -> scheduleUpdateWithin(0));
         election.start();
     }
@@ -75,7 +75,7 @@ final class SimulatedPod implements WorkerHost {
     void run(Application newApplication) {
         application = newApplication;
         if (newApplication != Application.NEVER_ASKS) {
-            priority.setPodPriority(Standing.WORKS);
+            priority.setPriorityFromContainerState(Standing.WORKS);
             ask();
         }
     }
