@@ -182,7 +182,7 @@ final class ServedLeader implements ServedLock {
     }
 
     private String resolveSuccessor(ResignRequest request) {
-        return config.sharing()
+        return config.multiClusterSharing()
                 .map(sharing -> sharing.successor(request.successor()))
                 .orElse(request.successor());
     }

@@ -107,8 +107,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     /** Applies changed settings, or throws an {@link IllegalArgumentException} that says why they cannot be used. */
     void applyConfigChange(LockConfig before, LockConfig updated) {
         String name = updated.lock().name();
-        if (!updated.sharing().equals(before.sharing())) {
-            updated.sharing().ifPresent(sharing -> applySharingClustersChange(updated, sharing));
+        if (!updated.multiClusterSharing().equals(before.multiClusterSharing())) {
+            updated.multiClusterSharing().ifPresent(sharing -> applySharingClustersChange(updated, sharing));
         }
         all.stream().filter(lock -> lock.name().equals(name)).forEach(lock -> lock.applyConfigChange(before, updated));
         log.atInfo()

@@ -38,7 +38,7 @@ public final class ConfigWatch implements AutoCloseable {
     private final Consumer<Optional<Map<String, String>>> onLabelsChanged;
     private final Map<String, LockConfig> configByLock = new HashMap<>();
     private final Map<String, String> resignAnnotationByLock = new HashMap<>();
-    private final Map<Path, FileVersion> lastReadVersions = new HashMap<>();
+    private final Map<Path, FileVersion> lastReadVersionByFile = new HashMap<>();
     private final Thread thread = Thread.ofVirtual().name("config-watch").unstarted(this::run);
     private @Nullable FileVersion lockFolderVersion;
     private List<Path> lockFiles = List.of();
@@ -118,7 +118,7 @@ public final class ConfigWatch implements AutoCloseable {
         try {
             // Reads the version before the file. If the file changes in between, the next poll reads it again.
             FileVersion version = FileVersion.of(file);
-            if (version.equals(lastReadVersions.get(file))) {
+            if (version.equals(lastReadVersionByFile.get(file))) {
                 return;
             }
             LockConfig current = LockConfig.read(directory, file);
@@ -136,7 +136,7 @@ public final class ConfigWatch implements AutoCloseable {
                     onLockConfigChanged.accept(before, current);
                     configByLock.put(current.lock().name(), current);
                 }
-                lastReadVersions.put(file, version);
+                lastReadVersionByFile.put(file, version);
             }
         } catch (IOException e) {
             errors.add(file + " cannot be read: " + e);
@@ -149,12 +149,12 @@ public final class ConfigWatch implements AutoCloseable {
         Path file = directory.resolve(SidecarFiles.LABELS);
         try {
             FileVersion version = FileVersion.of(file);
-            if (!version.equals(lastReadVersions.get(file))) {
+            if (!version.equals(lastReadVersionByFile.get(file))) {
                 onLabelsChanged.accept(Optional.of(PodLabels.parse(Files.readString(file))));
-                lastReadVersions.put(file, version);
+                lastReadVersionByFile.put(file, version);
             }
         } catch (NoSuchFileException _) {
-            if (lastReadVersions.remove(file) != null) {
+            if (lastReadVersionByFile.remove(file) != null) {
                 onLabelsChanged.accept(Optional.empty());
             }
         } catch (IOException e) {
@@ -168,11 +168,11 @@ public final class ConfigWatch implements AutoCloseable {
         Path file = directory.resolve(SidecarFiles.resignRequest(lock));
         try {
             FileVersion version = FileVersion.of(file);
-            if (version.equals(lastReadVersions.get(file))) {
+            if (version.equals(lastReadVersionByFile.get(file))) {
                 return;
             }
             String text = Files.readString(file).strip();
-            lastReadVersions.put(file, version);
+            lastReadVersionByFile.put(file, version);
             // The kubelet rewrites this file when any annotation changes, so unchanged text is not a new request.
             if (text.equals(resignAnnotationByLock.put(lock, text)) || text.isEmpty()) {
                 return;

@@ -47,14 +47,14 @@ public record LockConfig(
         Optional<Duration> handOverTimeout) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
-    public Optional<Sharing> sharing() {
+    public Optional<Sharing> multiClusterSharing() {
         List<String> clusters = nodeSet.clusters();
         return clusters.stream().findFirst().map(own -> new Sharing(own, clusters));
     }
 
     /** The name of this pod's cluster; empty unless the lock is shared. */
     public Optional<String> cluster() {
-        return sharing().map(Sharing::cluster);
+        return multiClusterSharing().map(Sharing::cluster);
     }
 
     /**
@@ -78,7 +78,7 @@ public record LockConfig(
      * a change of a future setting cannot be missed.
      */
     boolean hasSameSettingsAs(LockConfig other) {
-        return sharing().equals(other.sharing())
+        return multiClusterSharing().equals(other.multiClusterSharing())
                 && other.equals(new LockConfig(
                         mode,
                         lock,

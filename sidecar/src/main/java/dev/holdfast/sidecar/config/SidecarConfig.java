@@ -79,7 +79,7 @@ public record SidecarConfig(
                 environment.getOrDefault(SidecarVariables.HEALTH_ADDRESS, "0.0.0.0"),
                 healthPort,
                 locks,
-                start(environment, locks),
+                readStartMode(environment, locks),
                 isDebugCopy,
                 isDebugCopy ? new Cluster.None("this pod takes no lock") : cluster(environment, pod, directory),
                 directory,
@@ -99,7 +99,7 @@ public record SidecarConfig(
      * configuration is loaded.
      */
     public static InetSocketAddress apiAddress(Map<String, String> environment) {
-        int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
+        int port = readPort(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
         return new InetSocketAddress(localDevAddress(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
     }
 
@@ -109,7 +109,7 @@ public record SidecarConfig(
      * @throws IllegalArgumentException if a variable is invalid; the message says what to set
      */
     public static int healthPort(Map<String, String> environment) {
-        return port(
+        return readPort(
                 environment,
                 SidecarVariables.HEALTH_PORT,
                 apiAddress(environment).getPort() + 1);
@@ -150,12 +150,12 @@ public record SidecarConfig(
                 pod,
                 environment.getOrDefault(SidecarVariables.POD_UID, ""),
                 environment.getOrDefault("KUBERNETES_SERVICE_HOST", ""),
-                port(environment, "KUBERNETES_SERVICE_PORT", 443),
+                readPort(environment, "KUBERNETES_SERVICE_PORT", 443),
                 token,
                 directory.resolve(SidecarFiles.API_AUTHORITY));
     }
 
-    private static Start start(Map<String, String> environment, List<LockConfig> locks) {
+    private static Start readStartMode(Map<String, String> environment, List<LockConfig> locks) {
         String text = environment.getOrDefault(SidecarVariables.START, Start.Always.name());
         Start start = Start.parse(text)
                 .orElseThrow(() -> new IllegalArgumentException(
@@ -169,7 +169,7 @@ public record SidecarConfig(
         return start;
     }
 
-    private static int port(Map<String, String> environment, String name, int defaultPort) {
+    private static int readPort(Map<String, String> environment, String name, int defaultPort) {
         String text = environment.getOrDefault(name, Integer.toString(defaultPort));
         if (text.matches("\\d{1,5}") && Integer.parseInt(text) > 0 && Integer.parseInt(text) < 65_536) {
             return Integer.parseInt(text);

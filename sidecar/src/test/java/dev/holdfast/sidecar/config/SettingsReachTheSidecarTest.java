@@ -92,7 +92,7 @@ class SettingsReachTheSidecarTest {
         LockConfig config = LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.of(one)));
         assertThat(config.nodeSet().clusters()).containsExactly("fra", "dub");
         assertThat(LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.empty()))
-                        .sharing())
+                        .multiClusterSharing())
                 .isEmpty();
 
         Map<String, Record> changed = changes(one, new Sharing("dub", List.of("ams", "dub", "fra")));
