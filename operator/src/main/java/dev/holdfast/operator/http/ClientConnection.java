@@ -72,7 +72,7 @@ final class ClientConnection extends LimitedConnection {
         tls.setHandshakeTimeoutMillis(0); // The server enforces its own deadline.
         tls.handshakeFuture().addListener(_ -> {
             inHandshake = false;
-            beginPhase();
+            beginRequestPhase();
         });
         channel().pipeline().addFirst(tls);
     }

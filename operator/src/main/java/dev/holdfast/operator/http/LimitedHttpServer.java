@@ -90,7 +90,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
      */
     private HttpServer createServer(Vertx vertx, Consumer<Exchange> handler) {
         return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
-            ClientConnection connection = touch(request.connection());
+            ClientConnection connection = findAndMarkUsed(request.connection());
             if (connection != null) {
                 handler.accept(connection.beginExchange(request));
             }
@@ -98,7 +98,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     }
 
     @Override
-    protected ClientConnection accept(HttpConnection http) {
+    protected ClientConnection wrapConnection(HttpConnection http) {
         return ClientConnection.of(http, tlsEngineFactory.get());
     }
 
@@ -138,14 +138,14 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         Map<InetAddress, Long> usageByPeer = new HashMap<>();
         for (ClientConnection connection : candidates) {
             int weight =
-                    connection.phaseAgeNanos(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
+                    connection.nanosInRequestPhase(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
             usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
         }
         InetAddress heaviestPeer = Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue())
                 .getKey();
         return candidates.stream()
                 .filter(connection -> connection.peer().equals(heaviestPeer))
-                .max(Comparator.comparingLong(connection -> connection.phaseAgeNanos(now)))
+                .max(Comparator.comparingLong(connection -> connection.nanosInRequestPhase(now)))
                 .orElseThrow();
     }
 

@@ -48,9 +48,9 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     private final SequencedMap<C, Long> bufferedBytesByConnection = new LinkedHashMap<>();
 
     private long totalBufferedBytes;
-    private boolean isIdleTimerRunning;
-    private boolean isRequestTimerRunning;
-    private boolean isEvicting;
+    private boolean isIdleTimeoutTimerRunning;
+    private boolean isRequestTimeoutTimerRunning;
+    private boolean isEnforcingMemoryLimit;
     private long nextWarningAtNanos = System.nanoTime();
 
     protected ConnectionLimiter(Vertx vertx, ConnectionLimits limits) {
@@ -72,7 +72,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     }
 
     /** Wraps a new connection, from which nothing has been read yet. */
-    protected abstract C accept(HttpConnection http);
+    protected abstract C wrapConnection(HttpConnection http);
 
     /**
      * Closes one of the candidates, because the connection limit is exceeded. No candidate has a request that is being
@@ -90,7 +90,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     protected abstract void closeOnTimeout(C connection);
 
     /** Looks up a connection, and marks it as the most recently used. Returns null if it has just been closed. */
-    protected final @Nullable C touch(HttpConnection http) {
+    protected final @Nullable C findAndMarkUsed(HttpConnection http) {
         return openConnections.get(http);
     }
 
@@ -113,18 +113,18 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     @Override
     public final void handle(HttpConnection http) {
         assert Context.isOnEventLoopThread();
-        C connection = accept(http);
+        C connection = wrapConnection(http);
         openConnections.put(http, connection);
-        connection.attach(() -> onChange(connection));
-        if (!isIdleTimerRunning) {
-            isIdleTimerRunning = true;
+        connection.installInPipeline(() -> onConnectionChanged(connection));
+        if (!isIdleTimeoutTimerRunning) {
+            isIdleTimeoutTimerRunning = true;
             vertx.setPeriodic(limits.idleTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), _ -> checkIdleTimeouts());
         }
         Channel listener = connection.channel().parent();
         if (listener.pipeline().get(AcceptThrottle.class) == null) {
             listener.pipeline().addFirst(new AcceptThrottle(connection.channel().eventLoop()));
         }
-        onChange(connection);
+        onConnectionChanged(connection);
         if (openConnections.size() > limits.maxConnections()) {
             // The list is never empty, because the new connection is not busy.
             evictConnection(
@@ -132,22 +132,22 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         }
     }
 
-    private void onChange(C connection) {
+    private void onConnectionChanged(C connection) {
         assert Context.isOnEventLoopThread();
         if (connection.isClosed()) {
             openConnections.remove(connection.http());
-        } else if (!isRequestTimerRunning && connection.isSubjectToRequestTimeout()) {
-            isRequestTimerRunning = true;
+        } else if (!isRequestTimeoutTimerRunning && connection.isSubjectToRequestTimeout()) {
+            isRequestTimeoutTimerRunning = true;
             vertx.setPeriodic(
                     limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
-        if (updateBufferedBytes(connection) > 0 && totalBufferedBytes > limits.maxBufferedBytes() && !isEvicting) {
-            isEvicting = true;
+        if (updateBufferedBytes(connection) > 0 && totalBufferedBytes > limits.maxBufferedBytes() && !isEnforcingMemoryLimit) {
+            isEnforcingMemoryLimit = true;
             try {
                 enforceMemoryLimit();
             } finally {
-                isEvicting = false;
+                isEnforcingMemoryLimit = false;
             }
         }
     }
@@ -182,7 +182,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
                 .filter(it -> it.requestTimeoutCheckCount++ >= CHECKS_PER_TIMEOUT)
                 .forEach(this::closeOnTimeout);
         if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
-            isRequestTimerRunning = false;
+            isRequestTimeoutTimerRunning = false;
             vertx.cancelTimer(timer);
         }
     }

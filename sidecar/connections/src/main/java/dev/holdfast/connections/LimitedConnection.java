@@ -34,7 +34,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     int idleCheckCount;
 
     /**
-     * How many periodic checks have counted towards the request timeout since {@link #beginPhase}. The limiter closes
+     * How many periodic checks have counted towards the request timeout since {@link #beginRequestPhase}. The limiter closes
      * the connection when the count gets too high.
      */
     int requestTimeoutCheckCount;
@@ -42,15 +42,15 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     private final HttpConnection http;
     private final Channel channel;
     private final DecoderLimits decoderLimits;
-    private Runnable onChange = () -> {};
+    private Runnable limiterCallback = () -> {};
     private @Nullable RequestParser parser;
-    private long phaseStartNanos = System.nanoTime();
-    private boolean acceptsRequests = true;
+    private long requestPhaseStartNanos = System.nanoTime();
+    private boolean acceptsMoreRequests = true;
     private boolean isClosed;
-    private boolean isReading;
+    private boolean isSocketReadInProgress;
     private boolean isReceivingRequest;
     private boolean isDecodingPaused;
-    private long requestBytes;
+    private long decodedRequestBytes;
     private int requestHeaderCount;
 
     /**
@@ -97,8 +97,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     protected abstract boolean awaitsResponse();
 
     /** Installs this decoder in the channel's pipeline. Call it before anything has been read. */
-    final void attach(Runnable observer) {
-        onChange = observer;
+    final void installInPipeline(Runnable observer) {
+        limiterCallback = observer;
         channel.config()
                 .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(decoderLimits.readBufferBytes())
                         .maxMessagesPerRead(MAX_READS_PER_WAKEUP));
@@ -120,8 +120,8 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /** The number of bytes of the current request that have been decoded so far. */
-    protected final long requestBytes() {
-        return requestBytes;
+    protected final long decodedRequestBytes() {
+        return decodedRequestBytes;
     }
 
     protected final int requestHeaderCount() {
@@ -141,26 +141,26 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * Returns the nanoseconds since the current phase began. The phases are receiving a request, waiting for its
      * response, and the time after the response.
      */
-    public final long phaseAgeNanos(long now) {
-        return now - phaseStartNanos;
+    public final long nanosInRequestPhase(long now) {
+        return now - requestPhaseStartNanos;
     }
 
     /**
      * Restarts the request timeout, because the connection enters a new phase, such as receiving a request or waiting
      * for its response.
      */
-    protected final void beginPhase() {
-        phaseStartNanos = System.nanoTime();
+    protected final void beginRequestPhase() {
+        requestPhaseStartNanos = System.nanoTime();
         requestTimeoutCheckCount = 0;
     }
 
     protected final void notifyLimiter() {
-        onChange.run();
+        limiterCallback.run();
     }
 
     /** Discards all further requests, and closes the connection after the response to the current one. */
     public final void closeAfterResponse() {
-        acceptsRequests = false;
+        acceptsMoreRequests = false;
     }
 
     /** Resets the timeouts and resumes decoding. Call it when a response has been written. */
@@ -168,13 +168,13 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         assert Context.isOnEventLoopThread();
         idleCheckCount = 0;
         if (!isReceivingRequest) {
-            beginPhase();
+            beginRequestPhase();
         }
-        if (!acceptsRequests) {
+        if (!acceptsMoreRequests) {
             http.close(); // Vert.x sends the queued response first.
         }
         scheduleResumeDecoding();
-        if (!isReading) {
+        if (!isSocketReadInProgress) {
             notifyLimiter();
         }
     }
@@ -202,7 +202,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      */
     private void markClosed() {
         isClosed = true;
-        acceptsRequests = false;
+        acceptsMoreRequests = false;
         parser = null;
         notifyLimiter();
     }
@@ -213,12 +213,12 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     @Override
     protected final void decode(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
-        isReading = true;
+        isSocketReadInProgress = true;
         // Skip the empty line that some clients send after a body. It does not start a request.
         while (!isReceivingRequest && bytes.isReadable() && isLineEnd(bytes.getByte(bytes.readerIndex()))) {
             bytes.skipBytes(1);
         }
-        if (!acceptsRequests || !bytes.isReadable()) {
+        if (!acceptsMoreRequests || !bytes.isReadable()) {
             bytes.skipBytes(bytes.readableBytes());
         } else if (!awaitsResponse() && (isReceivingRequest || channel.isWritable())) {
             decodeRequest(context, bytes, messages);
@@ -228,7 +228,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
             // has disconnected.
             channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readBufferBytes());
         } else {
-            acceptsRequests = false;
+            acceptsMoreRequests = false;
             if (!awaitsResponse()) {
                 http.close();
             }
@@ -243,23 +243,23 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     private void decodeRequest(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
         if (!isReceivingRequest) {
             isReceivingRequest = true;
-            requestBytes = 0;
+            decodedRequestBytes = 0;
             requestHeaderCount = 0;
-            beginPhase();
+            beginRequestPhase();
         }
         if (parser == null) {
             parser = new RequestParser();
         }
         int before = bytes.readableBytes();
         parser.parse(context, bytes, messages);
-        requestBytes += before - bytes.readableBytes();
+        decodedRequestBytes += before - bytes.readableBytes();
         if (!messages.isEmpty() && messages.getLast() instanceof HttpObject last) {
-            acceptsRequests &= last.decoderResult().isSuccess();
+            acceptsMoreRequests &= last.decoderResult().isSuccess();
             isReceivingRequest = !(last instanceof LastHttpContent);
         }
         if (!isReceivingRequest) {
-            beginPhase();
-            if (requestBytes > decoderLimits.readBufferBytes()) {
+            beginRequestPhase();
+            if (decodedRequestBytes > decoderLimits.readBufferBytes()) {
                 parser = null; // The parser would retain a buffer as large as the longest line.
             }
         }
@@ -267,7 +267,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     @Override
     public final void channelReadComplete(ChannelHandlerContext context) throws Exception {
-        isReading = false;
+        isSocketReadInProgress = false;
         if (channel.config().isAutoRead()) {
             super.channelReadComplete(context);
         } else {

@@ -80,7 +80,7 @@ final class Connection extends LimitedConnection {
         }
         // The byte counts are doubled, because buffers grow by doubling.
         long unfinished = isReceivingRequest()
-                ? 2 * Math.min(MAX_BUFFERED_REQUEST_BYTES, requestBytes())
+                ? 2 * Math.min(MAX_BUFFERED_REQUEST_BYTES, decodedRequestBytes())
                         + (long) HEADER_OVERHEAD_BYTES * (requestHeaderCount() + 1)
                 : 0;
         return unreadResponseBytes() + unfinished + 2L * actualReadableBytes();

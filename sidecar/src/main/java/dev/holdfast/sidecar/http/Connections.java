@@ -39,7 +39,7 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     @Override
-    protected Connection accept(HttpConnection http) {
+    protected Connection wrapConnection(HttpConnection http) {
         return new Connection(http);
     }
 
@@ -85,11 +85,11 @@ final class Connections extends ConnectionLimiter<Connection> {
      */
     @Nullable
     Connection beginCall(Call call) {
-        Connection connection = touch(call.request().connection());
+        Connection connection = findAndMarkUsed(call.request().connection());
         if (connection != null) {
             connection.beginCall(call);
             call.onCompletion(() -> {
-                touch(connection.http());
+                findAndMarkUsed(connection.http());
                 connection.endCall();
             });
         }
