@@ -307,7 +307,7 @@ public final class SidecarMain {
 
     private void serve() throws InterruptedException {
         savedState.resume(() -> locks.resumeSavedLeases(metrics));
-        ApiServer api = createApiServer().onCall(podWatch::onApplicationActivity);
+        ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
         if (startPolicy.delaysHandOvers()) {
             apiForDelayedHandOvers = Optional.of(api);
         }

@@ -46,28 +46,28 @@ public final class ApiServer {
     private static final Set<String> LOCK_INDEPENDENT_PATHS =
             Set.of("/" + OPENAPI_RESOURCE, DaprRoutes.METADATA_PATH, DaprRoutes.HEALTH_PATH);
 
-    private final Connections connections;
+    private final Connections connectionLimiter;
     private final Routes routes;
     private final ClusterHolderRoutes clusterHolderRoutes;
     private final Locks locks;
-    private volatile HostHeaderPolicy hostCheck = HostHeaderPolicy.POD;
+    private volatile HostHeaderPolicy hostHeaderPolicy = HostHeaderPolicy.POD;
 
     /**
      * The settings and callbacks for tracking workers, which are the loops in the application that poll a lock and do
      * its work.
      *
      * @param leaderLockKind what happens to the term of a Leader lock when its worker is gone
-     * @param histories the worker history that a previous sidecar process of this pod has saved, by lock name
+     * @param savedHistoriesByLock the worker history that a previous sidecar process of this pod has saved, by lock name
      * @param isCpuStarved whether the sidecar is currently starved of CPU
-     * @param unhealthyReason returns why the {@code appHealth} check of the named lock fails; empty if it does not
-     * @param onReport called on the event loop with the lock name, whenever the state of that lock's workers changes
+     * @param unhealthyReasonOfLock returns why the {@code appHealth} check of the named lock fails; empty if it does not
+     * @param onWorkerReport called on the event loop with the lock name, whenever the state of that lock's workers changes
      */
     public record WorkerSettings(
             WorkerCoordinator.LockKind leaderLockKind,
-            Map<String, WorkerReport.History> histories,
+            Map<String, WorkerReport.History> savedHistoriesByLock,
             BooleanSupplier isCpuStarved,
-            Function<String, Optional<String>> unhealthyReason,
-            BiConsumer<String, WorkerReport> onReport) {
+            Function<String, Optional<String>> unhealthyReasonOfLock,
+            BiConsumer<String, WorkerReport> onWorkerReport) {
         static final WorkerSettings DEFAULT = new WorkerSettings(
                 WorkerCoordinator.LockKind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
     }
@@ -122,11 +122,11 @@ public final class ApiServer {
             List<Election> elections,
             KeyLeaseRegistry keyLeaseRegistry,
             int maxWaitingCalls,
-            Function<HttpServerRequest, Optional<Problem>> guard) {
-        this.connections = new Connections(
+            Function<HttpServerRequest, Optional<Problem>> requestFilter) {
+        this.connectionLimiter = new Connections(
                 vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
         this.routes = new Routes(
-                vertx, connections, request -> hostCheck.checkRequest(request).or(() -> guard.apply(request)));
+                vertx, connectionLimiter, request -> hostHeaderPolicy.checkRequest(request).or(() -> requestFilter.apply(request)));
         new LeaderRoutes(locks).registerRoutes(routes);
         new ProcessRoutes(locks).registerRoutes(routes);
         this.locks = locks;
@@ -141,7 +141,7 @@ public final class ApiServer {
         keyLeaseRegistry.heldLeases().forEach(dapr::registerResumedLease);
         new LeaderElectorRoutes(elections.stream()
                         .findFirst()
-                        .map(first -> locks.leaders().get(first.lock())))
+                        .map(first -> locks.leaderLocksByName().get(first.lock())))
                 .registerRoutes(routes);
         routes.get(
                 "/" + OPENAPI_RESOURCE,
@@ -181,8 +181,8 @@ public final class ApiServer {
      * Sets a listener that runs on the event loop for each request of the application, except those to status and list
      * routes. Call it before {@link #listen}.
      */
-    public ApiServer onCall(Runnable observer) {
-        routes.onCall(observer);
+    public ApiServer onApplicationRequest(Runnable observer) {
+        routes.onApplicationRequest(observer);
         return this;
     }
 
@@ -193,13 +193,13 @@ public final class ApiServer {
      * and must not block.
      */
     public void runWhenApplicationWatches(String lock, Runnable action) {
-        Optional.ofNullable(locks.leaders().get(lock))
-                .ifPresent(leader -> leader.events().runWhenApplicationWatches(action));
+        Optional.ofNullable(locks.leaderLocksByName().get(lock))
+                .ifPresent(leader -> leader.eventDispatcher().runWhenApplicationWatches(action));
     }
 
     /** Returns the current number of long polls and event streams. Thread-safe. */
     int waitingCallCount() {
-        return connections.waitingCallCount();
+        return connectionLimiter.waitingCallCount();
     }
 
     /** Listens on 127.0.0.1. Fails if the port is in use. */
@@ -218,7 +218,7 @@ public final class ApiServer {
         if (containerAddress.isEmpty()) {
             return listen(port);
         }
-        hostCheck = HostHeaderPolicy.DEVELOPER_MACHINE;
+        hostHeaderPolicy = HostHeaderPolicy.DEVELOPER_MACHINE;
         InetAddress address = containerAddress.get();
         Future<HttpServer> first = routes.listen(address.getHostAddress(), port);
         // The second server must start on the event loop of the first, because they share one connection limiter.

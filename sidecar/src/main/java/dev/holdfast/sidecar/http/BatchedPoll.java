@@ -11,9 +11,9 @@ import java.util.Set;
  * @param hasWorkerExited whether the worker has exited after finishing all its work. A worker that has its own event
  *     stream signals this by closing that stream instead
  */
-record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean hasWorkerExited) {
+record BatchedPoll(String lock, String workerId, Set<Long> fencingTokens, boolean hasWorkerExited) {
 
-    private static final String EXAMPLE = "{\"polls\":[{\"lock\":\"payments\",\"worker\":\"a1\"}]}";
+    private static final String EXAMPLE_BODY = "{\"polls\":[{\"lock\":\"payments\",\"worker\":\"a1\"}]}";
 
     /**
      * Parses all polls in the request body.
@@ -21,7 +21,7 @@ record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean 
      * @throws BadRequestException if any poll is invalid, so that none of them is executed
      */
     static List<BatchedPoll> parseAll(Call call) {
-        return RequestParams.parseBody(call, EXAMPLE, "polls")
+        return RequestParams.parseBody(call, EXAMPLE_BODY, "polls")
                 .requiredObjects("polls", "lock", "worker", "fencingToken", "ended")
                 .stream()
                 .map(BatchedPoll::of)
@@ -31,7 +31,7 @@ record BatchedPoll(String lock, String worker, Set<Long> fencingTokens, boolean 
     private static BatchedPoll of(RequestParams poll) {
         return new BatchedPoll(
                 poll.optionalString("lock")
-                        .orElseThrow(() -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE)),
+                        .orElseThrow(() -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE_BODY)),
                 WorkerHeaders.checkId("worker", poll.optionalString("worker").orElse("")),
                 poll.optionalLong("fencingToken").map(Set::of).orElse(Set.of()),
                 poll.optionalBoolean("ended").orElse(false));

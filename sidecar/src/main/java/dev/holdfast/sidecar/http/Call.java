@@ -53,18 +53,18 @@ final class Call {
     private final Vertx vertx;
     private final Context context;
     private final HttpServerRequest request;
-    private final Connections connections;
+    private final Connections connectionLimiter;
     private final List<String> pathSegments;
-    private final List<String> routeSegments;
-    private final boolean closesConnection;
-    private final boolean isFromSupervisor;
-    private final boolean wasChildKilled;
-    private final boolean hasChildFailedToStart;
+    private final List<String> routePatternSegments;
+    private final boolean expectsConnectionClose;
+    private final boolean isFromHoldfastRun;
+    private final boolean wasChildProcessKilled;
+    private final boolean hasChildProcessFailedToStart;
     private final boolean isSingleTermRun;
-    private final boolean isCancellation;
+    private final boolean cancelsEarlierAcquire;
     private final Optional<String> clientPid;
     private final List<Runnable> completionHandlers = new ArrayList<>(4);
-    private Optional<WorkerHeaders> worker = Optional.empty();
+    private Optional<WorkerHeaders> workerHeaders = Optional.empty();
     private @Nullable Buffer body;
     private boolean awaitsBody;
     private boolean completed;
@@ -73,29 +73,29 @@ final class Call {
      * Creates a call for a request whose headers have just arrived.
      *
      * @param path the segments of the request path, still percent-encoded
-     * @param routeSegments the segments of the matching route's pattern; those that begin with a colon are parameters
+     * @param routePatternSegments the segments of the matching route's pattern; those that begin with a colon are parameters
      */
     Call(
             Vertx vertx,
             HttpServerRequest request,
-            Connections connections,
+            Connections connectionLimiter,
             List<String> path,
-            List<String> routeSegments) {
+            List<String> routePatternSegments) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.request = request;
-        this.connections = connections;
+        this.connectionLimiter = connectionLimiter;
         this.pathSegments = path;
-        this.routeSegments = routeSegments;
+        this.routePatternSegments = routePatternSegments;
         String supervisor = request.getHeader("Holdfast-Supervisor");
-        this.isFromSupervisor = supervisor != null;
-        this.wasChildKilled = "killed".equals(supervisor);
-        this.hasChildFailedToStart = request.headers().contains("Holdfast-Failed");
+        this.isFromHoldfastRun = supervisor != null;
+        this.wasChildProcessKilled = "killed".equals(supervisor);
+        this.hasChildProcessFailedToStart = request.headers().contains("Holdfast-Failed");
         this.isSingleTermRun = request.headers().contains("Holdfast-Once");
-        this.isCancellation = request.headers().contains("Holdfast-Cancel");
+        this.cancelsEarlierAcquire = request.headers().contains("Holdfast-Cancel");
         this.clientPid =
                 Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= MAX_PID_LENGTH);
-        this.closesConnection = request.version() == HttpVersion.HTTP_1_0
+        this.expectsConnectionClose = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response()
                 .endHandler(_ -> markCompleted())
@@ -112,24 +112,24 @@ final class Call {
     }
 
     /** Whether the client expects the sidecar to close the connection after the response. */
-    boolean closesConnection() {
-        return closesConnection;
+    boolean expectsConnectionClose() {
+        return expectsConnectionClose;
     }
 
     /**
      * Whether the request comes from holdfast-run, the wrapper that runs the application as its child process. A header
      * signals this, because older sidecars reject unknown body fields.
      */
-    boolean isFromSupervisor() {
-        return isFromSupervisor;
+    boolean isFromHoldfastRun() {
+        return isFromHoldfastRun;
     }
 
     /**
      * Whether holdfast-run reports that its child process was killed with SIGKILL. Requests that the process sent to
      * other systems may then still be in flight.
      */
-    boolean wasChildKilled() {
-        return wasChildKilled;
+    boolean wasChildProcessKilled() {
+        return wasChildProcessKilled;
     }
 
     /** Whether the request comes from {@code holdfast-run --once}, which exits after one term. */
@@ -141,8 +141,8 @@ final class Call {
      * Whether this request cancels the client's earlier acquire request. The header {@code Holdfast-Cancel} signals
      * this. An older sidecar ignores it, and sees an acquire request that does not wait.
      */
-    boolean isCancellation() {
-        return isCancellation;
+    boolean cancelsEarlierAcquire() {
+        return cancelsEarlierAcquire;
     }
 
     /** The process id that a client sends with its acquire requests; empty if the header is missing or too long. */
@@ -151,8 +151,8 @@ final class Call {
     }
 
     /** Whether holdfast-run reports that the last start of its child process failed. */
-    boolean hasChildFailedToStart() {
-        return hasChildFailedToStart;
+    boolean hasChildProcessFailedToStart() {
+        return hasChildProcessFailedToStart;
     }
 
     /**
@@ -162,22 +162,22 @@ final class Call {
      * @throws BadRequestException if a worker header is invalid
      */
     void parseWorkerHeaders() {
-        worker = WorkerHeaders.of(request);
+        workerHeaders = WorkerHeaders.of(request);
     }
 
     /** The worker headers of the request; empty if it has no worker id. */
-    Optional<WorkerHeaders> worker() {
-        return worker;
+    Optional<WorkerHeaders> workerHeaders() {
+        return workerHeaders;
     }
 
     /** The id of the worker that sent the request; empty if it has none. */
     Optional<String> workerId() {
-        return worker.map(WorkerHeaders::id);
+        return workerHeaders.map(WorkerHeaders::id);
     }
 
     /** Names the sender for use in an error message: "this worker" or "this pod". */
     String describeSender() {
-        return worker.isPresent() ? "this worker" : "this pod";
+        return workerHeaders.isPresent() ? "this worker" : "this pod";
     }
 
     HttpServerResponse response() {
@@ -201,9 +201,9 @@ final class Call {
 
     /** Returns the decoded value of the named path parameter. */
     String pathParameter(String name) {
-        for (int i = 0; i < routeSegments.size(); i++) {
-            if (routeSegments.get(i).length() == name.length() + 1
-                    && routeSegments.get(i).endsWith(name)) {
+        for (int i = 0; i < routePatternSegments.size(); i++) {
+            if (routePatternSegments.get(i).length() == name.length() + 1
+                    && routePatternSegments.get(i).endsWith(name)) {
                 return RequestDecoding.decodePathSegment(name, pathSegments.get(i));
             }
         }
@@ -297,12 +297,12 @@ final class Call {
      * Reserves capacity for this call as a long poll or event stream, until it completes. If the limit is reached,
      * responds with status 429 and returns false.
      */
-    boolean tryStartWaiting() {
-        if (!connections.tryStartWaiting(this)) {
+    boolean tryRegisterAsWaiting() {
+        if (!connectionLimiter.tryRegisterAsWaiting(this)) {
             reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "at most " + connections.maxWaitingCalls()
+                    "at most " + connectionLimiter.maxWaitingCalls()
                             + " calls wait or stream at once; end some, or ask without waiting"));
             return false;
         }

@@ -26,25 +26,25 @@ final class ClusterHolderRoutes {
      * The maximum number of requests on the health port that wait for Redis. It leaves most of that port's connections
      * to the kubelet. These requests do not count against the port's limit on long polls.
      */
-    private static final int MAX_PUBLIC_WAITING_CALLS = 100;
+    private static final int MAX_HEALTH_PORT_WAITING_CALLS = 100;
 
     private final Locks locks;
-    private final Map<String, InspectionCoalescer> inspectionsByLock = new HashMap<>();
+    private final Map<String, InspectionCoalescer> holderReadersByLock = new HashMap<>();
 
     /** The number of requests on the health port that are waiting for Redis. Only that port's event loop uses it. */
-    private int publicWaitingCallCount;
+    private int healthPortWaitingCallCount;
 
     ClusterHolderRoutes(Locks locks) {
         this.locks = locks;
-        locks.leaders()
+        locks.leaderLocksByName()
                 .forEach(
-                        (name, lock) -> inspectionsByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
+                        (name, lock) -> holderReadersByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
     }
 
     void registerRoutes(Routes routes) {
         routes.get(PATH, locks.withLeaderLock((call, lock) -> {
             RequestParams.parseQuery(call);
-            if (!respondIfLeader(call, lock.election(), false) && call.tryStartWaiting()) {
+            if (!respondIfLeader(call, lock.election(), false) && call.tryRegisterAsWaiting()) {
                 inspectAndRespond(call, lock.election(), false);
             }
         }));
@@ -54,32 +54,32 @@ final class ClusterHolderRoutes {
      * Registers the route on a port that the whole network can reach. It ignores the query string, because load
      * balancers may add their own parameters.
      */
-    void registerPublicRoutes(Routes routes) {
+    void registerHealthPortRoutes(Routes routes) {
         routes.get(PATH, locks.withLeaderLock((call, lock) -> {
-            if (!respondIfLeader(call, lock.election(), true) && tryStartPublicWait(call)) {
+            if (!respondIfLeader(call, lock.election(), true) && tryRegisterAsWaitingOnHealthPort(call)) {
                 inspectAndRespond(call, lock.election(), true);
             }
         }));
     }
 
-    private boolean tryStartPublicWait(Call call) {
-        if (publicWaitingCallCount >= MAX_PUBLIC_WAITING_CALLS) {
+    private boolean tryRegisterAsWaitingOnHealthPort(Call call) {
+        if (healthPortWaitingCallCount >= MAX_HEALTH_PORT_WAITING_CALLS) {
             call.reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "at most " + MAX_PUBLIC_WAITING_CALLS + " calls wait for the Redis nodes; ask less often"));
+                    "at most " + MAX_HEALTH_PORT_WAITING_CALLS + " calls wait for the Redis nodes; ask less often"));
             return false;
         }
-        publicWaitingCallCount++;
-        call.onCompletion(() -> publicWaitingCallCount--);
+        healthPortWaitingCallCount++;
+        call.onCompletion(() -> healthPortWaitingCallCount--);
         return true;
     }
 
     /** Responds if this pod is the leader. Otherwise returns false without responding. */
-    private static boolean respondIfLeader(Call call, Election election, boolean isPublic) {
+    private static boolean respondIfLeader(Call call, Election election, boolean isOnHealthPort) {
         Leadership leadership = election.leadership();
         if (leadership instanceof Leadership.Leading) {
-            respond(call, election, true, LockState.render(election, leadership).getJsonObject("holder"), isPublic);
+            respond(call, election, true, LockState.render(election, leadership).getJsonObject("holder"), isOnHealthPort);
             return true;
         }
         return false;
@@ -89,18 +89,18 @@ final class ClusterHolderRoutes {
      * Reads the holder from Redis and responds. The cached holder is not enough, because a standby that is cut off from
      * Redis still remembers the last holder that it saw.
      */
-    private void inspectAndRespond(Call call, Election election, boolean isPublic) {
-        Objects.requireNonNull(inspectionsByLock.get(election.lock())).whenInspected(call, found -> {
-            if (respondIfLeader(call, election, isPublic)) {
+    private void inspectAndRespond(Call call, Election election, boolean isOnHealthPort) {
+        Objects.requireNonNull(holderReadersByLock.get(election.lock())).whenInspected(call, found -> {
+            if (respondIfLeader(call, election, isOnHealthPort)) {
                 return;
             }
             JsonObject holder = LockState.holderJson(
-                    remoteHolder(election, found), election.cluster().isPresent());
-            respond(call, election, !(found instanceof Inspection.Unknown), holder, isPublic);
+                    findHolderOtherThanThisPod(election, found), election.cluster().isPresent());
+            respond(call, election, !(found instanceof Inspection.Unknown), holder, isOnHealthPort);
         });
     }
 
-    private static Optional<Holder> remoteHolder(Election election, Inspection found) {
+    private static Optional<Holder> findHolderOtherThanThisPod(Election election, Inspection found) {
         if (found instanceof Inspection.Unknown) {
             return Optional.empty();
         }
@@ -117,10 +117,10 @@ final class ClusterHolderRoutes {
     }
 
     private static void respond(
-            Call call, Election election, boolean isKnown, @Nullable JsonObject holder, boolean isPublic) {
+            Call call, Election election, boolean isLockStateKnown, @Nullable JsonObject holder, boolean isOnHealthPort) {
         boolean isHere = holder != null
                 && Optional.ofNullable(holder.getString("cluster")).equals(election.cluster());
-        if (holder != null && isPublic) {
+        if (holder != null && isOnHealthPort) {
             // Hide the details from the network: the acquisition time reveals most of the fencing token, and outsiders
             // do not need the pod name.
             holder.fieldNames().retainAll(Set.of("cluster"));
@@ -128,6 +128,6 @@ final class ClusterHolderRoutes {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("here", isHere);
         election.cluster().ifPresent(own -> json.put("cluster", own));
         call.response().putHeader(HttpHeaders.CACHE_CONTROL, "no-store");
-        call.respond(isHere ? 200 : isKnown ? 423 : 503, json.put("holder", holder));
+        call.respond(isHere ? 200 : isLockStateKnown ? 423 : 503, json.put("holder", holder));
     }
 }

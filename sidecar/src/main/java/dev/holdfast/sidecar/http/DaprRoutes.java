@@ -41,21 +41,21 @@ final class DaprRoutes {
     private static final int UNLOCK_BELONGS_TO_OTHERS = 2;
     private static final int UNLOCK_FAILED = 3;
 
-    private final String pod;
+    private final String podName;
     private final Map<String, Mutex> mutexesByStoreName;
     private final Set<String> shardedLockNames;
     private final Map<CallerDigest, KeyLease> leasesByOwner = new ConcurrentHashMap<>();
     private final Set<String> locksWarnedOfSeveralHolders = ConcurrentHashMap.newKeySet();
 
-    DaprRoutes(String pod, Locks locks) {
-        this.pod = pod;
-        this.mutexesByStoreName = locks.mutexes();
-        this.shardedLockNames = locks.sharded().keySet();
+    DaprRoutes(String podName, Locks locks) {
+        this.podName = podName;
+        this.mutexesByStoreName = locks.mutexesByName();
+        this.shardedLockNames = locks.shardsLocksByName().keySet();
     }
 
     void registerRoutes(Routes routes) {
-        routes.post("/v1.0-alpha1/lock/:lock", withStore(this::lock))
-                .post("/v1.0-alpha1/unlock/:lock", withStore(this::unlock))
+        routes.post("/v1.0-alpha1/lock/:lock", withLockStore(this::lock))
+                .post("/v1.0-alpha1/unlock/:lock", withLockStore(this::unlock))
                 // Dapr's SDKs request one of these two paths before any other call.
                 .get(METADATA_PATH, this::handleMetadata)
                 .get(HEALTH_PATH, call -> call.response().setStatusCode(204).end());
@@ -72,18 +72,18 @@ final class DaprRoutes {
                         .put("capabilities", new JsonArray())));
         call.respond(
                 200,
-                new JsonObject().put("id", pod).put("components", components).put("extended", new JsonObject()));
+                new JsonObject().put("id", podName).put("components", components).put("extended", new JsonObject()));
     }
 
     private void lock(Call call, Mutex mutex, DaprBody body) {
-        OwnedKey wanted = parseOwnedKey(mutex, body);
+        KeyAndOwner wanted = parseKeyAndOwner(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
-        if (call.tryStartWaiting()) {
+        if (call.tryRegisterAsWaiting()) {
             lock(call, mutex, wanted, new AcquireOptions(expiry, Contender.WHILE_OVERDUE, false));
         }
     }
 
-    private void lock(Call call, Mutex mutex, OwnedKey wanted, AcquireOptions acquireOptions) {
+    private void lock(Call call, Mutex mutex, KeyAndOwner wanted, AcquireOptions acquireOptions) {
         MutexRoutes.acquire(
                 call,
                 mutex,
@@ -94,14 +94,14 @@ final class DaprRoutes {
                 refused -> {
                     switch (refused) {
                         case Outcome.Refused(Acquisition.NoQuorum none) ->
-                            call.reject(error(500, "ERR_TRY_LOCK", none.toString()));
+                            call.reject(daprError(500, "ERR_TRY_LOCK", none.toString()));
                         case Outcome.Refused _ -> call.respond(200, new JsonObject().put("success", false));
                         default -> call.reject(MutexRoutes.toProblem(refused, mutex));
                     }
                 });
     }
 
-    private void onAcquired(Call call, OwnedKey wanted, KeyLease lease) {
+    private void onAcquired(Call call, KeyAndOwner wanted, KeyLease lease) {
         warnOfSeveralHolders(lease);
         boolean isHeld = lease.grantValidityUntilDeadline();
         if (isHeld) {
@@ -141,7 +141,7 @@ final class DaprRoutes {
     }
 
     private void unlock(Call call, Mutex mutex, DaprBody body) {
-        OwnedKey wanted = parseOwnedKey(mutex, body);
+        KeyAndOwner wanted = parseKeyAndOwner(mutex, body);
         KeyLease mine = leasesByOwner.get(wanted.owner());
         CompletableFuture<Integer> status = mine == null
                 ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::unlockStatusForNonOwner)
@@ -157,12 +157,12 @@ final class DaprRoutes {
         return slots.stream().anyMatch(Inspection.Unknown.class::isInstance) ? UNLOCK_FAILED : UNLOCK_NOT_FOUND;
     }
 
-    private Consumer<Call> withStore(StoreHandler storeHandler) {
+    private Consumer<Call> withLockStore(StoreHandler storeHandler) {
         return call -> {
             String name = call.pathParameter("lock");
             Mutex store = mutexesByStoreName.get(name);
             if (store == null) {
-                call.reject(error(
+                call.reject(daprError(
                         400,
                         "ERR_LOCK_STORE_NOT_FOUND",
                         shardedLockNames.contains(name)
@@ -174,12 +174,12 @@ final class DaprRoutes {
             try {
                 storeHandler.handle(call, store, DaprBody.of(call));
             } catch (BadRequestException e) {
-                call.reject(error(400, "ERR_MALFORMED_REQUEST", String.valueOf(e.getMessage())));
+                call.reject(daprError(400, "ERR_MALFORMED_REQUEST", String.valueOf(e.getMessage())));
             }
         };
     }
 
-    private static Problem error(int status, String code, String message) {
+    private static Problem daprError(int status, String code, String message) {
         return new Problem(
                 status,
                 status == 400 ? "Bad Request" : "Internal Server Error",
@@ -187,13 +187,13 @@ final class DaprRoutes {
                 new JsonObject().put("errorCode", code).put("message", message));
     }
 
-    private static OwnedKey parseOwnedKey(Mutex mutex, DaprBody body) {
+    private static KeyAndOwner parseKeyAndOwner(Mutex mutex, DaprBody body) {
         Key key = body.key();
-        return new OwnedKey(key, CallerDigest.of(mutex.lockName(), key, body.owner()));
+        return new KeyAndOwner(key, CallerDigest.of(mutex.lockName(), key, body.owner()));
     }
 
     /** A key, and the digest that identifies a Dapr owner of that key. */
-    private record OwnedKey(Key key, CallerDigest owner) {}
+    private record KeyAndOwner(Key key, CallerDigest owner) {}
 
     /** Handles a Dapr request after its lock store has been found and its body parsed. */
     @FunctionalInterface

@@ -15,9 +15,9 @@ import java.io.IOException;
 final class DisconnectDetector extends ChannelDuplexHandler {
 
     private final DuplexChannel channel;
-    private boolean isReset;
+    private boolean wasResetByClient;
     private boolean isClosedBySidecar;
-    private boolean hasReceivedExitSignal;
+    private boolean hasClientAnnouncedExit;
 
     private DisconnectDetector(DuplexChannel channel) {
         this.channel = channel;
@@ -38,17 +38,17 @@ final class DisconnectDetector extends ChannelDuplexHandler {
     DisconnectCause closeReason() {
         return !hasClientDisconnected()
                 ? DisconnectCause.BY_SIDECAR
-                : hasReceivedExitSignal ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
+                : hasClientAnnouncedExit ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
     }
 
     /** Whether the client closed or reset the connection before the sidecar closed it. */
     private boolean hasClientDisconnected() {
-        return !isClosedBySidecar && (isReset || channel.isInputShutdown());
+        return !isClosedBySidecar && (wasResetByClient || channel.isInputShutdown());
     }
 
     @Override
     public void channelRead(ChannelHandlerContext context, Object bytes) {
-        hasReceivedExitSignal = true;
+        hasClientAnnouncedExit = true;
         context.fireChannelRead(bytes);
     }
 
@@ -65,7 +65,7 @@ final class DisconnectDetector extends ChannelDuplexHandler {
     /** Records a TCP reset, which the kernel sends when a client process exits with unread events. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        isReset |= cause instanceof IOException;
+        wasResetByClient |= cause instanceof IOException;
         context.fireExceptionCaught(cause);
     }
 }

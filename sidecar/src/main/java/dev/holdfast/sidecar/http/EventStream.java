@@ -36,7 +36,7 @@ final class EventStream {
     private final Source source;
     private final long stallTimeoutMillis;
     private final long keepAliveTimerId;
-    private boolean stalled;
+    private boolean isStalledByFullQueue;
     private long stallTimerId;
     private boolean closed;
     private @Nullable State lastSentState;
@@ -45,12 +45,12 @@ final class EventStream {
         this(call, source, DEFAULT_STALL_TIMEOUT);
     }
 
-    EventStream(Call call, Source source, Duration patience) {
+    EventStream(Call call, Source source, Duration stallTimeout) {
         this.call = call;
         this.vertx = call.vertx();
         this.response = call.response();
         this.source = source;
-        this.stallTimeoutMillis = patience.toMillis();
+        this.stallTimeoutMillis = stallTimeout.toMillis();
         this.keepAliveTimerId =
                 source.needsKeepAlive() ? vertx.setPeriodic(KEEP_ALIVE_INTERVAL_MILLIS, _ -> sendKeepAlive()) : -1;
     }
@@ -105,7 +105,7 @@ final class EventStream {
 
     /** Sends the response headers and the first event. */
     void start() {
-        call.onCompletion(this::stop);
+        call.onCompletion(this::markClosedAndCancelTimers);
         response.setChunked(true)
                 .setWriteQueueMaxSize(MAX_WRITE_QUEUE_BYTES)
                 .putHeader("Content-Type", "text/event-stream")
@@ -134,10 +134,10 @@ final class EventStream {
     /** Ends the response, or closes the connection if the client has stopped reading. */
     void finish() {
         assert Context.isOnEventLoopThread();
-        if (stalled) {
+        if (isStalledByFullQueue) {
             abortConnection();
         } else if (!closed) {
-            stop();
+            markClosedAndCancelTimers();
             response.end();
         }
     }
@@ -153,7 +153,7 @@ final class EventStream {
         if (!closed && response.writeQueueFull()) {
             markStalled();
         }
-        return !closed && !stalled;
+        return !closed && !isStalledByFullQueue;
     }
 
     private void write(Buffer buffer) {
@@ -165,29 +165,29 @@ final class EventStream {
     }
 
     private void markStalled() {
-        if (!stalled) {
-            stalled = true;
+        if (!isStalledByFullQueue) {
+            isStalledByFullQueue = true;
             stallTimerId = vertx.setTimer(stallTimeoutMillis, _ -> abortConnection());
         }
     }
 
     private void onDrained() {
-        if (stalled) {
-            stalled = false;
+        if (isStalledByFullQueue) {
+            isStalledByFullQueue = false;
             vertx.cancelTimer(stallTimerId);
             sendIfChanged();
         }
     }
 
     private void abortConnection() {
-        stop();
+        markClosedAndCancelTimers();
         NettyChannels.closeNow(call.request().connection());
     }
 
-    private void stop() {
+    private void markClosedAndCancelTimers() {
         closed = true;
         vertx.cancelTimer(keepAliveTimerId);
-        if (stalled) {
+        if (isStalledByFullQueue) {
             vertx.cancelTimer(stallTimerId);
         }
     }

@@ -21,7 +21,7 @@ final class FrozenClientCanceller {
      * The wait timeouts that select a try-lock, whose requests never need to be cancelled. A try-lock fails as soon as
      * another request gets the key, so a frozen process cannot acquire the key repeatedly through them.
      */
-    private static final Set<Duration> NON_QUEUEING_WAITS =
+    private static final Set<Duration> TRY_LOCK_WAIT_TIMEOUTS =
             Set.of(Duration.ZERO, Contender.WHILE_VANISHED, Contender.WHILE_OVERDUE);
 
     /**
@@ -32,9 +32,9 @@ final class FrozenClientCanceller {
 
     private record Waiter(String pid, Runnable cancel) {}
 
-    void track(String pid, AcquireOptions acquireOptions, CompletableFuture<Outcome> request) {
+    void trackAcquireRequest(String pid, AcquireOptions acquireOptions, CompletableFuture<Outcome> request) {
         Waiter waiter = new Waiter(pid, () -> request.complete(new Outcome.Cancelled()));
-        if (!NON_QUEUEING_WAITS.contains(acquireOptions.waitTimeout())) {
+        if (!TRY_LOCK_WAIT_TIMEOUTS.contains(acquireOptions.waitTimeout())) {
             waiters.add(waiter);
         }
         request.whenComplete((outcome, _) -> {

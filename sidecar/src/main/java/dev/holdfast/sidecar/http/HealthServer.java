@@ -77,11 +77,11 @@ public final class HealthServer {
      * Lets the guard decide whether the application may start and keep running, and serves the application's liveness
      * probe from it. Call it before {@link #listen}.
      */
-    public HealthServer withStopOnLossGuard(StopOnLossGuard work) {
-        stopOnLossGuard = Optional.of(work);
+    public HealthServer withStopOnLossGuard(StopOnLossGuard guard) {
+        stopOnLossGuard = Optional.of(guard);
         routes.get(
                 ProbePaths.HELD,
-                call -> work.checkLiveness()
+                call -> guard.checkLiveness()
                         .ifPresentOrElse(
                                 refusal -> call.response()
                                         .setStatusCode(refusal.isFinal() ? 410 : 503)
@@ -100,7 +100,7 @@ public final class HealthServer {
             respondToProbe(call, why);
         } else if (mayApplicationStart() || !call.query().contains("wait")) {
             respondToStartupProbe(call);
-        } else if (call.tryStartWaiting()) {
+        } else if (call.tryRegisterAsWaiting()) {
             ElectionEventDispatcher.longPoll(
                     call, locksRequiredForStart, this::mayApplicationStart, STARTUP_PROBE_WAIT_TIMEOUT, () -> {
                         stopOnLossGuard.ifPresent(StopOnLossGuard::handOverShortLeases);
@@ -114,7 +114,7 @@ public final class HealthServer {
     }
 
     private boolean mayApplicationStart() {
-        return stopOnLossGuard.map(StopOnLossGuard::mayStart).orElse(true)
+        return stopOnLossGuard.map(StopOnLossGuard::mayContainersStart).orElse(true)
                 && locksRequiredForStart.stream()
                         .allMatch(lock -> lock.election().leadership() instanceof Leadership.Leading leading
                                 && !leading.handingOver());
@@ -149,7 +149,7 @@ public final class HealthServer {
      * cluster holds a lock. Call it before {@link #listen}.
      */
     public HealthServer exposeClusterHolderRoute(ApiServer api) {
-        api.clusterHolderRoutes().registerPublicRoutes(routes);
+        api.clusterHolderRoutes().registerHealthPortRoutes(routes);
         return this;
     }
 

@@ -36,10 +36,10 @@ enum HostHeaderPolicy {
      */
     private static final Pattern CONTAINER_HOST_PATTERN = Pattern.compile("(host|gateway)\\.[a-z0-9-]+\\.internal");
 
-    private final String allowedHostsHint;
+    private final String allowedHostsDescription;
 
-    HostHeaderPolicy(String allowedHostsHint) {
-        this.allowedHostsHint = allowedHostsHint;
+    HostHeaderPolicy(String allowedHostsDescription) {
+        this.allowedHostsDescription = allowedHostsDescription;
     }
 
     /** Returns the error response for a forbidden request; empty if the request is allowed. */
@@ -48,15 +48,15 @@ enum HostHeaderPolicy {
         String host = authority == null ? "" : authority.host();
         String origin = request.getHeader(HttpHeaders.ORIGIN);
         if (!allowsHost(host.toLowerCase(Locale.ROOT))) {
-            return forbidden("Host is \"" + host + "\"; use " + allowedHostsHint);
+            return forbidden("Host is \"" + host + "\"; use " + allowedHostsDescription);
         }
         if (origin != null) {
             return isLoopbackOrigin(origin)
                     ? Optional.empty()
-                    : forbidden("Origin is \"" + origin + "\"; use " + POD.allowedHostsHint);
+                    : forbidden("Origin is \"" + origin + "\"; use " + POD.allowedHostsDescription);
         }
         return "cross-site".equals(request.getHeader("Sec-Fetch-Site"))
-                ? forbidden("Sec-Fetch-Site is \"cross-site\"; use " + POD.allowedHostsHint)
+                ? forbidden("Sec-Fetch-Site is \"cross-site\"; use " + POD.allowedHostsDescription)
                 : Optional.empty();
     }
 

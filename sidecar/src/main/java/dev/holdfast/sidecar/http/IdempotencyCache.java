@@ -42,19 +42,19 @@ final class IdempotencyCache {
      *
      * @throws BadRequestException if the request id is invalid; the message says what is allowed
      */
-    static CallerDigest cacheKey(String lock, Key key, String text) {
-        return CallerDigest.of(lock, key, validateRequestId(text));
+    static CallerDigest cacheKey(String lock, Key key, String requestId) {
+        return CallerDigest.of(lock, key, validateRequestId(requestId));
     }
 
     /**
      * Returns the cache key of a request for several lock keys. It never equals the cache key of a single-key request,
      * because the lock keys are appended to the request id with plus signs. A request id cannot contain those.
      */
-    static CallerDigest cacheKey(String lock, List<Key> keys, String text) {
+    static CallerDigest cacheKey(String lock, List<Key> keys, String requestId) {
         String all = keys.stream()
                 .map(key -> "+" + key.text().length() + ':' + key.text())
                 .collect(Collectors.joining());
-        return CallerDigest.of(lock, keys.getFirst(), validateRequestId(text) + all);
+        return CallerDigest.of(lock, keys.getFirst(), validateRequestId(requestId) + all);
     }
 
     private static String validateRequestId(String text) {
@@ -72,7 +72,7 @@ final class IdempotencyCache {
         }
         return Optional.ofNullable(endedRequests.get(id))
                 .filter(it -> !it.isExpired(now))
-                .map(it -> new CachedRequest(it.terms(), null));
+                .map(it -> new CachedRequest(it.acquireOptions(), null));
     }
 
     void remember(
@@ -139,12 +139,12 @@ final class IdempotencyCache {
      * @param outcome the pending or completed result of the request. It is null once the lease has ended, so that the
      *     cache does not keep the lease object in memory
      */
-    record CachedRequest(AcquireOptions terms, @Nullable CompletableFuture<Outcome> outcome) {}
+    record CachedRequest(AcquireOptions acquireOptions, @Nullable CompletableFuture<Outcome> outcome) {}
 
-    private record EndedRequest(AcquireOptions terms, Tick endedAt) {
+    private record EndedRequest(AcquireOptions acquireOptions, Tick endedAt) {
 
         boolean isExpired(Tick now) {
-            return now.leastSince(endedAt) > terms.leaseDuration().toNanos();
+            return now.leastSince(endedAt) > acquireOptions.leaseDuration().toNanos();
         }
     }
 }

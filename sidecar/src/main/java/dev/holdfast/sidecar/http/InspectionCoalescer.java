@@ -14,8 +14,8 @@ import java.util.function.Supplier;
 final class InspectionCoalescer {
 
     private final Supplier<CompletableFuture<Inspection>> startInspection;
-    private final Map<Call, Consumer<Inspection>> waitingCalls = new HashMap<>();
-    private boolean isInFlight;
+    private final Map<Call, Consumer<Inspection>> callbacksByWaitingCall = new HashMap<>();
+    private boolean isInspectionInFlight;
 
     InspectionCoalescer(Supplier<CompletableFuture<Inspection>> startInspection) {
         this.startInspection = startInspection;
@@ -39,20 +39,20 @@ final class InspectionCoalescer {
     }
 
     private synchronized boolean addWaiter(Call call, Consumer<Inspection> action) {
-        waitingCalls.put(call, action);
-        boolean isFirst = !isInFlight;
-        isInFlight = true;
+        callbacksByWaitingCall.put(call, action);
+        boolean isFirst = !isInspectionInFlight;
+        isInspectionInFlight = true;
         return isFirst;
     }
 
     private synchronized void removeWaiter(Call call) {
-        waitingCalls.remove(call);
+        callbacksByWaitingCall.remove(call);
     }
 
     private synchronized Map<Call, Consumer<Inspection>> drainWaiters() {
-        Map<Call, Consumer<Inspection>> all = Map.copyOf(waitingCalls);
-        waitingCalls.clear();
-        isInFlight = false;
+        Map<Call, Consumer<Inspection>> all = Map.copyOf(callbacksByWaitingCall);
+        callbacksByWaitingCall.clear();
+        isInspectionInFlight = false;
         return all;
     }
 }

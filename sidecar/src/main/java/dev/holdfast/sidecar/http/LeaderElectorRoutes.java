@@ -21,7 +21,7 @@ final class LeaderElectorRoutes {
     private final Optional<LeaderLock> firstLeaderLock;
     private final Clock clock = Clock.systemUTC();
     private String lastHolderName = "";
-    private Instant lastHolderChange = clock.instant();
+    private Instant holderChangedAt = clock.instant();
 
     /**
      * Creates the routes.
@@ -41,8 +41,8 @@ final class LeaderElectorRoutes {
         return call -> {
             RequestParams.parseQuery(call);
             firstLeaderLock.ifPresent(lock -> {
-                lock.events().onApplicationRequest();
-                lock.workers().recordAnonymousRequest(call);
+                lock.eventDispatcher().onApplicationRequest();
+                lock.workers().recordRequestWithoutWorkerId(call);
             });
             firstLeaderLock.ifPresentOrElse(
                     lock -> action.accept(call, lock),
@@ -51,9 +51,9 @@ final class LeaderElectorRoutes {
     }
 
     private void streamEvents(Call call, LeaderLock lock) {
-        if (call.tryStartWaiting()) {
+        if (call.tryRegisterAsWaiting()) {
             EventStream stream = new EventStream(call, new HolderNameEventSource(lock));
-            lock.events().listen(call, stream::sendIfChanged);
+            lock.eventDispatcher().listen(call, stream::sendIfChanged);
             stream.start();
         }
     }
@@ -65,13 +65,13 @@ final class LeaderElectorRoutes {
         String current = holder == null ? "" : holderName(holder, election);
         if (!current.equals(lastHolderName)) {
             lastHolderName = current;
-            lastHolderChange = clock.instant();
+            holderChangedAt = clock.instant();
         }
         return new JsonObject()
                 .put("name", lastHolderName)
                 .put(
                         "last_update",
-                        lastHolderChange.truncatedTo(ChronoUnit.SECONDS).toString());
+                        holderChangedAt.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
     /**

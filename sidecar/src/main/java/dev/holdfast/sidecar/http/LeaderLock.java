@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 /** Bundles what the HTTP routes need for one Leader lock: its election, event dispatcher, workers and health check. */
 record LeaderLock(
         Election election,
-        ElectionEventDispatcher events,
+        ElectionEventDispatcher eventDispatcher,
         LockWorkers workers,
         Supplier<Optional<String>> unhealthyReason) {
 
@@ -21,7 +21,7 @@ record LeaderLock(
      * the returned validity has expired. Call it on the event loop.
      */
     Leadership grantValidity() {
-        return workers.grantAnonymousValidity(election);
+        return workers.grantValidityWithoutWorkerId(election);
     }
 
     /**
@@ -31,8 +31,8 @@ record LeaderLock(
      * @param isSingleTermRun whether the worker is {@code holdfast-run --once}, which exits after one term
      */
     WorkerCoordinator.PollResponse poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
-        events.onApplicationRequest();
-        return workers.stateMachine()
+        eventDispatcher.onApplicationRequest();
+        return workers.coordinator()
                 .poll(new WorkerCoordinator.PollRequest(worker, tokens, tokens.isEmpty(), isSingleTermRun));
     }
 

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class LeaderRoutes {
 
     private static final Duration DEFAULT_WAIT_TIMEOUT = Duration.ofSeconds(30);
-    static final Duration MAX_STAND_DOWN = Duration.ofDays(1);
+    static final Duration MAX_STAND_DOWN_DURATION = Duration.ofDays(1);
 
     private final Locks locks;
 
@@ -42,13 +42,13 @@ final class LeaderRoutes {
                 .get(
                         "/v1/locks/:lock",
                         locks.withShardsOrElse(
-                                ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleState)))
+                                ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleLeaderPoll)))
                 .getForMonitoring(
                         "/v1/locks/:lock/status",
                         locks.withShardsOrElse(
-                                ShardRoutes::handleStatus, withMutexOrLeaderLock(LeaderRoutes::handleStatus)))
-                .getForMonitoring("/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleStandby))
-                .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleHeld))
+                                ShardRoutes::handleReadOnlyStatus, withMutexOrLeaderLock(LeaderRoutes::handleReadOnlyStatus)))
+                .getForMonitoring("/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleHasStandbyRequest))
+                .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleIsHeldRequest))
                 .get(
                         "/v1/locks/:lock/events",
                         locks.withShardsOrElse(
@@ -63,15 +63,15 @@ final class LeaderRoutes {
         RequestParams.parseQuery(call);
         JsonArray states = new JsonArray();
         for (String name : locks.names()) {
-            LeaderLock leader = locks.leaders().get(name);
-            Mutex mutex = locks.mutexes().get(name);
+            LeaderLock leader = locks.leaderLocksByName().get(name);
+            Mutex mutex = locks.mutexesByName().get(name);
             if (leader != null) {
-                leader.events().onApplicationRequest();
+                leader.eventDispatcher().onApplicationRequest();
                 states.add(LockState.renderAndGrantValidity(leader));
             } else if (mutex != null) {
                 states.add(LockState.render(mutex));
             } else {
-                states.add(Objects.requireNonNull(locks.sharded().get(name)).renderWithoutValidity());
+                states.add(Objects.requireNonNull(locks.shardsLocksByName().get(name)).renderWithoutValidity());
             }
         }
         call.respond(states);
@@ -83,7 +83,7 @@ final class LeaderRoutes {
      */
     private Consumer<Call> withMutexOrLeaderLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
-            Mutex mutex = locks.mutexes().get(call.pathParameter("lock"));
+            Mutex mutex = locks.mutexesByName().get(call.pathParameter("lock"));
             if (mutex == null) {
                 locks.withLeaderLock(action).accept(call);
             } else if (call.request().query() != null && call.query().contains("until")) {
@@ -95,7 +95,7 @@ final class LeaderRoutes {
         };
     }
 
-    private static void handleStatus(Call call, LeaderLock lock) {
+    private static void handleReadOnlyStatus(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         call.respond(
                 200,
@@ -106,7 +106,7 @@ final class LeaderRoutes {
      * Responds with whether a standby is waiting that could take over the work. A standby with the priority
      * {@code IDLE} or worse does not count: its workers are gone, or its application has never requested the lock.
      */
-    private static void handleStandby(Call call, LeaderLock lock) {
+    private static void handleHasStandbyRequest(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         call.whenReady(
                 lock.election().isBetterWaiting(Standing.IDLE),
@@ -118,7 +118,7 @@ final class LeaderRoutes {
      * the timeout expires. A request with a worker id never waits, because the worker might freeze meanwhile, and would
      * then be given a term that it cannot use.
      */
-    private static void handleState(Call call, LeaderLock lock) {
+    private static void handleLeaderPoll(Call call, LeaderLock lock) {
         Election election = recordSupervisorAndGetElection(call, lock);
         RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
         Optional<String> until = query.optionalString("until");
@@ -130,13 +130,13 @@ final class LeaderRoutes {
         if (until.isPresent() && !until.get().equals("held")) {
             throw new BadRequestException("until is \"" + until.get() + "\"; allowed: held");
         }
-        if (until.isEmpty() || call.worker().isPresent()) {
+        if (until.isEmpty() || call.workerHeaders().isPresent()) {
             respondToPoll(call, lock, _ -> 200);
-        } else if (call.tryStartWaiting()) {
-            lock.workers().recordAnonymousRequest(call);
+        } else if (call.tryRegisterAsWaiting()) {
+            lock.workers().recordRequestWithoutWorkerId(call);
             Tick requestedAt = election.now();
             ElectionEventDispatcher.longPoll(
-                    call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
+                    call, List.of(lock.eventDispatcher()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
                         // Measure the wait before computing the validity. The client adds both to its request time to
                         // get its deadline. In the opposite order, a process pause between the two steps would make
                         // that deadline too late.
@@ -152,14 +152,14 @@ final class LeaderRoutes {
      * supervises the application, and whether the application's last start failed.
      */
     private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
-        if (call.isFromSupervisor()) {
+        if (call.isFromHoldfastRun()) {
             lock.election().supervise();
-            lock.workers().stateMachine().recordSupervisorStartResult(call.hasChildFailedToStart());
+            lock.workers().coordinator().recordSupervisorStartResult(call.hasChildProcessFailedToStart());
         }
         return lock.election();
     }
 
-    private static void handleHeld(Call call, LeaderLock lock) {
+    private static void handleIsHeldRequest(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         respondToPoll(call, lock, leadership -> switch (leadership) {
             case Leadership.Leading _ -> 200;
@@ -169,17 +169,17 @@ final class LeaderRoutes {
     }
 
     private static void respondToPoll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
-        if (call.worker().isEmpty()) {
-            lock.events().onApplicationRequest();
-            lock.workers().recordAnonymousRequest(call);
+        if (call.workerHeaders().isEmpty()) {
+            lock.eventDispatcher().onApplicationRequest();
+            lock.workers().recordRequestWithoutWorkerId(call);
         }
         Optional<WorkerCoordinator.PollResponse> polled =
-                call.worker().map(worker -> lock.poll(worker.id(), worker.tokens(), call.isSingleTermRun()));
+                call.workerHeaders().map(worker -> lock.poll(worker.id(), worker.fencingTokens(), call.isSingleTermRun()));
         Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validityByTerm()))
                 .orElseGet(lock::grantValidity);
         JsonObject json = LockState.render(lock.election(), leadership);
         polled.ifPresent(it -> LockState.addTimingFields(json, lock.election(), it.pollAfter()));
-        if (call.isFromSupervisor()) {
+        if (call.isFromHoldfastRun()) {
             lock.unhealthyReason().get().ifPresent(why -> json.put("unhealthy", why));
         }
         call.respond(status.applyAsInt(leadership), json);
@@ -194,7 +194,7 @@ final class LeaderRoutes {
                 "fencingToken",
                 "standDown");
         Optional<Long> token = body.optionalLong("fencingToken");
-        Optional<Duration> standDown = body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN);
+        Optional<Duration> standDown = body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN_DURATION);
         Problem conflict = new Problem(
                 409,
                 "Conflict",
@@ -202,9 +202,9 @@ final class LeaderRoutes {
                         + token.map(fencingToken -> " with fencing token " + fencingToken)
                                 .orElse(""));
         LockWorkers workers = lock.workers();
-        Supplier<Optional<Duration>> podStandDown = () -> workers.standDown(call, standDown);
+        Supplier<Optional<Duration>> podStandDown = () -> workers.standDownDuration(call, standDown);
         CompletableFuture<Boolean> leaving = token.map(
-                        fencingToken -> lock.resign(call.workerId(), fencingToken, call.wasChildKilled(), podStandDown))
+                        fencingToken -> lock.resign(call.workerId(), fencingToken, call.wasChildProcessKilled(), podStandDown))
                 .orElseGet(() -> workers.mayHandOver(call, election)
                         ? election.handOver(podStandDown.get())
                         : CompletableFuture.completedFuture(false));
@@ -223,15 +223,15 @@ final class LeaderRoutes {
 
     private static void handleEvents(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
-        if (call.worker().isPresent()) {
+        if (call.workerHeaders().isPresent()) {
             // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
             // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
-            lock.events().listen(call, () -> {});
-            lock.workers().serveDedicatedStream(call, call.worker().get().id());
-        } else if (call.tryStartWaiting()) {
-            lock.workers().recordAnonymousRequest(call);
+            lock.eventDispatcher().listen(call, () -> {});
+            lock.workers().serveDedicatedStream(call, call.workerHeaders().get().id());
+        } else if (call.tryRegisterAsWaiting()) {
+            lock.workers().recordRequestWithoutWorkerId(call);
             EventStream stream = new EventStream(call, new LeaderEventSource(lock));
-            lock.events().listen(call, stream::sendIfChanged);
+            lock.eventDispatcher().listen(call, stream::sendIfChanged);
             stream.start();
         }
     }
@@ -248,7 +248,7 @@ final class LeaderRoutes {
         public State state(boolean willBeSent) {
             Election election = lock.election();
             JsonObject json = LockState.render(election, willBeSent ? lock.grantValidity() : election.leadership());
-            return new State(json, lock.events().isAtRisk() && json.getBoolean("held"));
+            return new State(json, lock.eventDispatcher().isAtRisk() && json.getBoolean("held"));
         }
 
         @Override

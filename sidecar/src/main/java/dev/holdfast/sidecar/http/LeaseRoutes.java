@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseRoutes {
 
-    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
+    private static final Duration MIN_KEEP_AFTER_RELEASE = Duration.ofSeconds(1);
     private static final Set<String> LIST_RESPONSE_FIELDS =
             Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
@@ -74,7 +74,7 @@ final class LeaseRoutes {
             Optional<Grant> lease = keyLeaseRegistry.find(id);
             if (lease.isPresent()) {
                 lease.get().markAcknowledged();
-                if (call.isFromSupervisor() && lease.get() instanceof KeyLease key) {
+                if (call.isFromHoldfastRun() && lease.get() instanceof KeyLease key) {
                     key.markSupervised();
                 }
                 action.accept(call, lease.get());
@@ -104,7 +104,7 @@ final class LeaseRoutes {
     }
 
     private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
-        return requestParams.optionalDuration("keepFor", MIN_KEEP_FOR, KeyLease.MAX_KEEP_FOR);
+        return requestParams.optionalDuration("keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_FOR);
     }
 
     /**
@@ -113,7 +113,7 @@ final class LeaseRoutes {
      */
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.whenReady(
-                call.wasChildKilled() && lease instanceof KeyLease key
+                call.wasChildProcessKilled() && lease instanceof KeyLease key
                         ? key.releaseAfterKill()
                         : lease.release(keepFor),
                 release -> {

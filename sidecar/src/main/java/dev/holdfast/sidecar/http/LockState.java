@@ -84,7 +84,7 @@ final class LockState {
 
     /** Renders a Mutex lock. It is never shown as held, because applications hold only its keys. */
     static JsonObject render(Mutex mutex) {
-        boolean hasQuorum = countVotingNodes(mutex.nodeStatuses()) >= mutex.quorum();
+        boolean hasQuorum = countRedisNodesAvailableForQuorum(mutex.nodeStatuses()) >= mutex.quorum();
         String state = mutex.isStopping() ? "Stopping" : hasQuorum ? "Serving" : "NoQuorum";
         JsonObject json = new JsonObject().put("lock", mutex.lockName()).put("mode", "Mutex");
         mutex.cluster().ifPresent(own -> json.put("cluster", own));
@@ -102,11 +102,11 @@ final class LockState {
     static JsonObject quorumJson(List<NodeStatus> nodes, int needed) {
         return new JsonObject()
                 .put("nodes", nodes.size())
-                .put("reachable", countVotingNodes(nodes))
+                .put("reachable", countRedisNodesAvailableForQuorum(nodes))
                 .put("needed", needed);
     }
 
-    static int countVotingNodes(List<NodeStatus> nodes) {
+    static int countRedisNodesAvailableForQuorum(List<NodeStatus> nodes) {
         int voting = 0;
         for (NodeStatus node : nodes) {
             voting += node.state() == NodeStatus.State.VOTING ? 1 : 0;

@@ -37,7 +37,7 @@ final class LockWorkers implements WorkerHost {
      * An effectively infinite timeout for a worker that has stopped reading its event stream. The sidecar must not
      * close the connection of a frozen worker, because it would then never learn when that worker is killed.
      */
-    static final Duration NO_STALL_TIMEOUT = Duration.ofDays(3650);
+    static final Duration INFINITE_STALL_TIMEOUT = Duration.ofDays(3650);
 
     /**
      * How long this pod stops campaigning, at most, when one worker resigns while another of its workers wants the
@@ -50,7 +50,7 @@ final class LockWorkers implements WorkerHost {
      * one. It checks once per second. Starvation makes workers look unresponsive, so two starved pods would otherwise
      * pass their locks back and forth, which takes all their CPU.
      */
-    private static final int MAX_STARVED_STANDBY_CHECKS = 30;
+    private static final int MAX_CHECKS_FOR_UNSTARVED_STANDBY = 30;
 
     private final Context context;
     private final BooleanSupplier isCpuStarved;
@@ -68,13 +68,13 @@ final class LockWorkers implements WorkerHost {
      * The callbacks that ask a worker to poll. There is one for each worker that shares the {@link ProcessStream} of
      * its process.
      */
-    private final Set<Runnable> wakeCallbacks = new HashSet<>();
+    private final Set<Runnable> pollRequestCallbacks = new HashSet<>();
 
-    private long wakeUpSequence;
-    private int starvedStandbyCheckCount;
+    private long pollEventSequenceNumber;
+    private int standbyChecksWhileCpuStarved;
     private boolean isStandbyCheckInFlight;
-    private long updateTimerId = -1;
-    private long updateDeadlineNanos = Long.MAX_VALUE;
+    private long coordinatorUpdateTimerId = -1;
+    private long nextCoordinatorUpdateAtNanos = Long.MAX_VALUE;
 
     /**
      * Creates the worker tracking for one lock. Call it after the terms of a previous sidecar process are resumed, on
@@ -94,11 +94,11 @@ final class LockWorkers implements WorkerHost {
         this.firstElection = elections.get().getFirst();
         this.clockOriginNanos = firstElection.now().monotonic();
         String lock = shards.map(Shards::lock).orElseGet(firstElection::lock);
-        this.onReport = report -> settings.onReport().accept(lock, report);
+        this.onReport = report -> settings.onWorkerReport().accept(lock, report);
         this.workerCoordinator = new WorkerCoordinator(
                 shards.isPresent() ? WorkerCoordinator.LockKind.SHARDS : settings.leaderLockKind(),
                 this,
-                settings.histories().getOrDefault(lock, WorkerReport.History.NONE));
+                settings.savedHistoriesByLock().getOrDefault(lock, WorkerReport.History.NONE));
         runLater(workerCoordinator::update);
     }
 
@@ -126,7 +126,7 @@ final class LockWorkers implements WorkerHost {
         });
     }
 
-    WorkerCoordinator stateMachine() {
+    WorkerCoordinator coordinator() {
         assert Context.isOnEventLoopThread();
         return workerCoordinator;
     }
@@ -135,8 +135,8 @@ final class LockWorkers implements WorkerHost {
      * Checks the limit on workers per lock. If the request's worker would exceed it, responds with status 429 and
      * returns false.
      */
-    boolean admitOrReject(Call call) {
-        boolean admits = call.worker()
+    boolean checkWorkerLimitOrReject(Call call) {
+        boolean admits = call.workerHeaders()
                 .map(worker -> workerCoordinator.isWithinWorkerLimit(worker.id()))
                 .orElse(true);
         if (!admits) {
@@ -153,8 +153,8 @@ final class LockWorkers implements WorkerHost {
      * Counts a request without a worker id as a sign that the application wants this Leader lock, until the call
      * completes. Does nothing for a worker's request.
      */
-    void recordAnonymousRequest(Call call) {
-        if (call.worker().isEmpty()) {
+    void recordRequestWithoutWorkerId(Call call) {
+        if (call.workerHeaders().isEmpty()) {
             call.onCompletion(workerCoordinator.beginAnonymousRequest());
         }
     }
@@ -164,7 +164,7 @@ final class LockWorkers implements WorkerHost {
      * worker, the validity may be capped. Otherwise repeated requests, such as health checks, could keep the lock in
      * this pod while that worker is frozen.
      */
-    Leadership grantAnonymousValidity(Election election) {
+    Leadership grantValidityWithoutWorkerId(Election election) {
         return election.term()
                 .flatMap(workerCoordinator::anonymousValidityLimit)
                 .map(election::promise)
@@ -196,14 +196,14 @@ final class LockWorkers implements WorkerHost {
      * remaining validity, and is not assigned a new term.
      */
     Function<Election, Leadership> leadershipAfterResignation(Call call) {
-        var own = call.worker().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
+        var own = call.workerHeaders().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
         return election ->
-                own.isPresent() ? leadershipForWorker(election, own.get()) : grantAnonymousValidity(election);
+                own.isPresent() ? leadershipForWorker(election, own.get()) : grantValidityWithoutWorkerId(election);
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
     boolean mayHandOver(Call call, Election election) {
-        return call.worker().isEmpty() || call.workerId().equals(election.term().map(ActiveTerm::worker));
+        return call.workerHeaders().isEmpty() || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
 
     /**
@@ -220,18 +220,18 @@ final class LockWorkers implements WorkerHost {
      * the pod should now accept no more shards. For a request without a worker id, it always returns true.
      */
     boolean recordShardResignation(Call call, Election election, int shard, long token) {
-        call.worker()
+        call.workerHeaders()
                 .ifPresent(worker -> findTerm(election, token)
                         .ifPresent(term -> workerCoordinator.onShardResigning(worker.id(), shard, term)));
-        return call.worker().isEmpty() || workerCoordinator.acceptsShards();
+        return call.workerHeaders().isEmpty() || workerCoordinator.acceptsShards();
     }
 
     /**
      * Returns how long this pod does not campaign after the caller resigns. If other workers of this pod want the lock,
      * the requested time is capped, because they would have to wait too.
      */
-    Optional<Duration> standDown(Call call, Optional<Duration> requested) {
-        boolean othersWait = call.worker()
+    Optional<Duration> standDownDuration(Call call, Optional<Duration> requested) {
+        boolean othersWait = call.workerHeaders()
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait
@@ -252,10 +252,10 @@ final class LockWorkers implements WorkerHost {
      * worker has exited.
      */
     void serveDedicatedStream(Call call, String worker) {
-        if (!call.tryStartWaiting()) {
+        if (!call.tryRegisterAsWaiting()) {
             return;
         }
-        EventStream stream = new EventStream(call, new PollEventSource(), NO_STALL_TIMEOUT);
+        EventStream stream = new EventStream(call, new PollEventSource(), INFINITE_STALL_TIMEOUT);
         DisconnectDetector watch = DisconnectDetector.install(call);
         workerIdsByStream.put(stream, worker);
         workerCoordinator.onConnected(worker);
@@ -273,10 +273,10 @@ final class LockWorkers implements WorkerHost {
      * @return the callback to run when the worker stops using that stream
      */
     Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable wake) {
-        wakeCallbacks.add(wake);
+        pollRequestCallbacks.add(wake);
         workerCoordinator.onConnected(worker);
         return disconnectCause -> {
-            wakeCallbacks.remove(wake);
+            pollRequestCallbacks.remove(wake);
             workerCoordinator.onDisconnected(worker, disconnectCause);
         };
     }
@@ -317,11 +317,11 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public void scheduleUpdateWithin(long nanos) {
-        if (now() + nanos < updateDeadlineNanos) {
-            updateDeadlineNanos = now() + nanos;
-            context.owner().cancelTimer(updateTimerId);
-            updateTimerId = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
-                updateDeadlineNanos = Long.MAX_VALUE;
+        if (now() + nanos < nextCoordinatorUpdateAtNanos) {
+            nextCoordinatorUpdateAtNanos = now() + nanos;
+            context.owner().cancelTimer(coordinatorUpdateTimerId);
+            coordinatorUpdateTimerId = context.owner().setTimer(Math.max(nanos, 0) / 1_000_000 + 1, _ -> {
+                nextCoordinatorUpdateAtNanos = Long.MAX_VALUE;
                 workerCoordinator.update();
             });
         }
@@ -333,8 +333,8 @@ final class LockWorkers implements WorkerHost {
      */
     @Override
     public void wakeWorkers() {
-        wakeUpSequence++;
-        wakeCallbacks.forEach(Runnable::run);
+        pollEventSequenceNumber++;
+        pollRequestCallbacks.forEach(Runnable::run);
         if (!workerIdsByStream.isEmpty()) {
             runLater(() -> List.copyOf(workerIdsByStream.keySet()).forEach(EventStream::sendIfChanged));
         }
@@ -347,7 +347,7 @@ final class LockWorkers implements WorkerHost {
         }
         isStandbyCheckInFlight = true;
         boolean needsUnstarvedStandby =
-                isCpuStarved.getAsBoolean() && starvedStandbyCheckCount++ < MAX_STARVED_STANDBY_CHECKS;
+                isCpuStarved.getAsBoolean() && standbyChecksWhileCpuStarved++ < MAX_CHECKS_FOR_UNSTARVED_STANDBY;
         firstElection
                 .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {
@@ -357,8 +357,8 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherRosterMember(boolean thatTakes) {
-        return shards.orElseThrow().hasOtherMember(thatTakes);
+    public boolean hasOtherRosterMember(boolean mustAcceptShards) {
+        return shards.orElseThrow().hasOtherMember(mustAcceptShards);
     }
 
     @Override
@@ -384,7 +384,7 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void onReport(WorkerReport report) {
         if (!report.areAllWorkersGone()) {
-            starvedStandbyCheckCount = 0;
+            standbyChecksWhileCpuStarved = 0;
         } else if (shards.isPresent() && !hasResigned()) {
             leaveRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
@@ -409,7 +409,7 @@ final class LockWorkers implements WorkerHost {
     private final class PollEventSource implements EventStream.Source {
         @Override
         public State state(boolean willBeSent) {
-            return new State(new JsonObject().put("sequence", wakeUpSequence), false);
+            return new State(new JsonObject().put("sequence", pollEventSequenceNumber), false);
         }
 
         @Override

@@ -17,11 +17,11 @@ import java.util.function.Consumer;
 /**
  * The locks that this pod serves, by mode and name.
  *
- * @param leaders the Leader locks
- * @param mutexes the Mutex locks
- * @param sharded the Shards locks
+ * @param leaderLocksByName the Leader locks
+ * @param mutexesByName the Mutex locks
+ * @param shardsLocksByName the Shards locks
  */
-record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<String, ShardState> sharded) {
+record Locks(Map<String, LeaderLock> leaderLocksByName, Map<String, Mutex> mutexesByName, Map<String, ShardState> shardsLocksByName) {
 
     /**
      * Builds the lookup tables and subscribes to the locks. Call it before the elections start, so that no events are
@@ -37,33 +37,33 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         for (Election election : elections) {
             LockWorkers workers = LockWorkers.of(context, election, settings);
-            locks.leaders.put(
+            locks.leaderLocksByName.put(
                     election.lock(),
                     new LeaderLock(
                             election,
                             new ElectionEventDispatcher(election),
                             workers,
-                            () -> settings.unhealthyReason().apply(election.lock())));
+                            () -> settings.unhealthyReasonOfLock().apply(election.lock())));
         }
-        mutexes.forEach(mutex -> locks.mutexes.put(mutex.lockName(), mutex));
+        mutexes.forEach(mutex -> locks.mutexesByName.put(mutex.lockName(), mutex));
         sharded.forEach(shards ->
-                locks.sharded.put(shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
+                locks.shardsLocksByName.put(shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
         return locks;
     }
 
     Set<String> names() {
-        Set<String> names = new TreeSet<>(leaders.keySet());
-        names.addAll(mutexes.keySet());
-        names.addAll(sharded.keySet());
+        Set<String> names = new TreeSet<>(leaderLocksByName.keySet());
+        names.addAll(mutexesByName.keySet());
+        names.addAll(shardsLocksByName.keySet());
         return names;
     }
 
     /** Returns a route handler that looks up the Leader lock named in the path, and passes it to the action. */
     Consumer<Call> withLeaderLock(BiConsumer<Call, LeaderLock> action) {
         return withLock(
-                leaders,
+                leaderLocksByName,
                 (call, lock) -> {
-                    if (lock.workers().admitOrReject(call)) {
+                    if (lock.workers().checkWorkerLimitOrReject(call)) {
                         action.accept(call, lock);
                     }
                 },
@@ -72,7 +72,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
 
     /** Returns a route handler that looks up the Mutex lock named in the path, and passes it to the action. */
     Consumer<Call> withMutex(BiConsumer<Call, Mutex> action) {
-        return withLock(mutexes, action, LockMode.Mutex);
+        return withLock(mutexesByName, action, LockMode.Mutex);
     }
 
     /**
@@ -81,10 +81,10 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
      */
     Consumer<Call> withShardsOrElse(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
         return call -> {
-            ShardState lock = sharded.get(call.pathParameter("lock"));
+            ShardState lock = shardsLocksByName.get(call.pathParameter("lock"));
             if (lock == null) {
                 otherwise.accept(call);
-            } else if (lock.workers().admitOrReject(call)) {
+            } else if (lock.workers().checkWorkerLimitOrReject(call)) {
                 action.accept(call, lock);
             }
         };
@@ -96,7 +96,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
             T lock = locks.get(name);
             if (lock != null) {
                 action.accept(call, lock);
-            } else if (sharded.containsKey(name)) {
+            } else if (shardsLocksByName.containsKey(name)) {
                 call.reject(Problem.notFound(wrongModeMessage(name, mode)).withCode(ShardRoutes.LOCK_HAS_SHARDS_CODE));
             } else if (names().contains(name)) {
                 call.reject(Problem.notFound(wrongModeMessage(name, mode)));
@@ -111,10 +111,10 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
      * lock, or which mode to declare.
      */
     String wrongModeMessage(String name, LockMode needed) {
-        if (leaders.containsKey(name)) {
+        if (leaderLocksByName.containsKey(name)) {
             return "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: " + needed;
         }
-        String actual = sharded.containsKey(name)
+        String actual = shardsLocksByName.containsKey(name)
                 ? ShardRoutes.usageHint(name)
                 : "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
                         + "/keys/KEY/acquire or GET …/hold";

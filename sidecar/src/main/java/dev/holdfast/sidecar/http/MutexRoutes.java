@@ -31,7 +31,7 @@ final class MutexRoutes {
 
     private final Locks locks;
     private final IdempotencyCache idempotencyCache = new IdempotencyCache();
-    private final FrozenClientCanceller waitersByProcess = new FrozenClientCanceller();
+    private final FrozenClientCanceller frozenClientCanceller = new FrozenClientCanceller();
 
     MutexRoutes(Locks locks) {
         this.locks = locks;
@@ -42,7 +42,7 @@ final class MutexRoutes {
      * gets the same lease.
      */
     void registerResumedLease(Grant lease) {
-        Mutex mutex = locks.mutexes().get(lease.lock());
+        Mutex mutex = locks.mutexesByName().get(lease.lock());
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
             idempotencyCache.remember(
                     CallerDigest.parse(lease.caller().digest()),
@@ -53,17 +53,17 @@ final class MutexRoutes {
     }
 
     void registerRoutes(Routes routes) {
-        routes.get("/v1/locks/:lock/keys/:key", locks.withMutex(MutexRoutes::handleInspect))
+        routes.get("/v1/locks/:lock/keys/:key", locks.withMutex(MutexRoutes::handleGetKeyState))
                 .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::acquire))
-                .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquireAll))
-                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHold));
+                .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquireSeveralKeys))
+                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHoldWhileStreaming));
     }
 
     private static Key keyFromPath(Call call) {
         return new Key(call.pathParameter("key"));
     }
 
-    private static void handleInspect(Call call, Mutex mutex) {
+    private static void handleGetKeyState(Call call, Mutex mutex) {
         RequestParams.parseQuery(call);
         Key key = keyFromPath(call);
         call.whenReady(mutex.inspect(key), slots -> {
@@ -77,14 +77,14 @@ final class MutexRoutes {
             Inspection shown = slots.stream()
                     .min(Comparator.comparing(MutexRoutes::timeUntilFree))
                     .orElseThrow();
-            boolean isShared = mutex.cluster().isPresent();
+            boolean isMultiCluster = mutex.cluster().isPresent();
             JsonObject json =
-                    slotJson(shown, isShared).put("lock", mutex.lockName()).put("key", key.text());
+                    slotJson(shown, isMultiCluster).put("lock", mutex.lockName()).put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
                         new JsonArray(slots.stream()
-                                .map(slot -> slotJson(slot, isShared))
+                                .map(slot -> slotJson(slot, isMultiCluster))
                                 .toList()));
             }
             call.respond(200, json);
@@ -99,11 +99,11 @@ final class MutexRoutes {
         };
     }
 
-    private static JsonObject slotJson(Inspection slot, boolean isShared) {
+    private static JsonObject slotJson(Inspection slot, boolean isMultiCluster) {
         Optional<Holder> holder = slot instanceof Inspection.HeldBy(var pod) ? Optional.of(pod) : Optional.empty();
         return new JsonObject()
                 .put("held", holder.isPresent())
-                .put("holder", LockState.holderJson(holder, isShared))
+                .put("holder", LockState.holderJson(holder, isMultiCluster))
                 .put(
                         "fencingToken",
                         holder.map(Holder::token).filter(token -> token > 0).orElse(null))
@@ -122,17 +122,17 @@ final class MutexRoutes {
                 "waitFor",
                 "autoRenew",
                 "requestId");
-        AcquireOptions acquireOptions = parseTerms(body, mutex);
+        AcquireOptions acquireOptions = parseAcquireOptions(body, mutex);
         Optional<CallerDigest> id =
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
-        if (call.isCancellation()) {
+        if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, acquireOptions, id);
-        } else if (call.tryStartWaiting()) {
+        } else if (call.tryRegisterAsWaiting()) {
             acquire(call, mutex, caller -> mutex.acquire(key, acquireOptions, caller), acquireOptions, id, mutex.now());
         }
     }
 
-    private void handleAcquireAll(Call call, Mutex mutex) {
+    private void handleAcquireSeveralKeys(Call call, Mutex mutex) {
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call,
@@ -144,12 +144,12 @@ final class MutexRoutes {
                 "requestId");
         List<Key> keys = KeyGroup.inAcquisitionOrder(
                 body.requiredStrings("keys").stream().map(Key::new).toList());
-        AcquireOptions acquireOptions = parseTerms(body, mutex);
+        AcquireOptions acquireOptions = parseAcquireOptions(body, mutex);
         Optional<CallerDigest> id =
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
-        if (call.isCancellation()) {
+        if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, acquireOptions, id);
-        } else if (call.tryStartWaiting()) {
+        } else if (call.tryRegisterAsWaiting()) {
             acquire(
                     call,
                     mutex,
@@ -184,7 +184,7 @@ final class MutexRoutes {
         CompletableFuture<Outcome> start(Caller caller);
     }
 
-    private static AcquireOptions parseTerms(RequestParams body, Mutex mutex) {
+    private static AcquireOptions parseAcquireOptions(RequestParams body, Mutex mutex) {
         return new AcquireOptions(
                 body.leaseDuration(mutex.maxLeaseDuration()).orElse(mutex.leaseDuration()),
                 parseWait(body),
@@ -229,7 +229,7 @@ final class MutexRoutes {
                 lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
                 refused -> call.reject(toProblem(refused, mutex)));
         id.ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
-        call.clientPid().ifPresent(pid -> waitersByProcess.track(pid, acquireOptions, outcome));
+        call.clientPid().ifPresent(pid -> frozenClientCanceller.trackAcquireRequest(pid, acquireOptions, outcome));
     }
 
     /** Handles a retry, which is an acquire request whose request id has been seen before. */
@@ -242,7 +242,7 @@ final class MutexRoutes {
             CachedRequest earlier,
             Tick requestedAt) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
-        if (!earlier.terms().equals(acquireOptions)) {
+        if (!earlier.acquireOptions().equals(acquireOptions)) {
             call.reject(new Problem(
                     409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
@@ -288,7 +288,7 @@ final class MutexRoutes {
         LeaseRoutes.addMaxHold(json, lease);
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
-            if (call.isFromSupervisor()) {
+            if (call.isFromHoldfastRun()) {
                 key.markSupervised();
             }
         }
@@ -296,12 +296,12 @@ final class MutexRoutes {
     }
 
     /** Handles a request that acquires a key and holds it for as long as its event stream stays open. */
-    private static void handleHold(Call call, Mutex mutex) {
+    private static void handleHoldWhileStreaming(Call call, Mutex mutex) {
         RequestParams query = RequestParams.parseQuery(call, "wait");
         Key key = keyFromPath(call);
         Duration wait = query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT)
                 .orElse(Duration.ZERO);
-        if (call.tryStartWaiting()) {
+        if (call.tryRegisterAsWaiting()) {
             AcquireOptions acquireOptions = new AcquireOptions(mutex.leaseDuration(), wait, true);
             acquire(
                     call,
@@ -356,13 +356,13 @@ final class MutexRoutes {
 
     /** Converts an unsuccessful acquisition to an error response that explains why the key was not acquired. */
     static Problem toProblem(Outcome refused, Mutex mutex) {
-        boolean isShared = mutex.cluster().isPresent();
+        boolean isMultiCluster = mutex.cluster().isPresent();
         return switch (refused) {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
-                        "the key is held in pod " + describeHolder(holder, isShared)
+                        "the key is held in pod " + describeHolder(holder, isMultiCluster)
                                 + "; try again later, or wait longer",
-                        Optional.of(LockState.holderJson(holder, isShared)),
+                        Optional.of(LockState.holderJson(holder, isMultiCluster)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->
                 conflict("other callers contend for the key; try again, or set wait", Optional.empty(), retryAfter);
@@ -393,9 +393,9 @@ final class MutexRoutes {
         };
     }
 
-    private static String describeHolder(Holder holder, boolean isShared) {
+    private static String describeHolder(Holder holder, boolean isMultiCluster) {
         String name = holder.pod();
-        return isShared ? Sharing.podOf(name) + " of cluster " + Sharing.clusterOf(name) : name;
+        return isMultiCluster ? Sharing.podOf(name) + " of cluster " + Sharing.clusterOf(name) : name;
     }
 
     private static Problem leaseLostProblem() {

@@ -10,7 +10,7 @@ final class PathErrorHints {
     /** The index of the key among the segments of {@code /v1/locks/:lock/keys/:key}. */
     private static final int KEY_SEGMENT_INDEX = 4;
 
-    private static final Set<String> KEY_ACTIONS = Set.of("acquire", "hold");
+    private static final Set<String> KEY_ACTION_SEGMENTS = Set.of("acquire", "hold");
 
     private PathErrorHints() {}
 
@@ -57,7 +57,7 @@ final class PathErrorHints {
      * @param rest the segments after {@code keys}
      */
     private static String hintForKeyPath(List<String> rest) {
-        boolean hasVerb = !rest.isEmpty() && KEY_ACTIONS.contains(rest.getLast());
+        boolean hasVerb = !rest.isEmpty() && KEY_ACTION_SEGMENTS.contains(rest.getLast());
         String key = String.join("/", hasVerb ? rest.subList(0, rest.size() - 1) : rest);
         if (key.isEmpty()) {
             return "the key is empty; put one after /keys/";

@@ -12,18 +12,18 @@ import org.jspecify.annotations.Nullable;
  * estimate how much notice they need. Use it on the event loop only.
  */
 final class PollIntervalTracker {
-    private static final long MIN_NOTICE_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MIN_HAND_OVER_NOTICE_NANOS = Duration.ofSeconds(1).toNanos();
 
     /** A ring buffer of the intervals between the most recent polls, in nanoseconds. */
     private final long[] recentIntervalsNanos = new long[16];
 
-    private long intervalCount;
+    private long recordedIntervalCount;
     private @Nullable Tick lastPollAt;
     private boolean releasesShardsEarly;
 
     void onPoll(Tick now) {
         if (lastPollAt != null) {
-            recentIntervalsNanos[(int) (intervalCount++ % recentIntervalsNanos.length)] = now.mostSince(lastPollAt);
+            recentIntervalsNanos[(int) (recordedIntervalCount++ % recentIntervalsNanos.length)] = now.mostSince(lastPollAt);
         }
         lastPollAt = now;
     }
@@ -42,9 +42,9 @@ final class PollIntervalTracker {
      * validity must exceed both one second and twice the longest recent poll interval. Always false for an application
      * that releases shards early.
      */
-    boolean allowsAnotherRound(Duration validity) {
+    boolean hasTimeForAnotherWorkRound(Duration validity) {
         long notice = Math.max(
-                MIN_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
-        return !releasesShardsEarly && intervalCount > 0 && validity.toNanos() > notice;
+                MIN_HAND_OVER_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
+        return !releasesShardsEarly && recordedIntervalCount > 0 && validity.toNanos() > notice;
     }
 }

@@ -42,7 +42,7 @@ final class ProcessRoutes {
 
     private void handleEvents(Call call) {
         String process = parseProcessId(call);
-        if (call.tryStartWaiting()) {
+        if (call.tryRegisterAsWaiting()) {
             ProcessStream stream = new ProcessStream(call);
             streamsByProcessId.put(process, stream);
             call.onCompletion(() -> streamsByProcessId.remove(process, stream));
@@ -54,17 +54,17 @@ final class ProcessRoutes {
         ProcessStream stream = streamsByProcessId.get(parseProcessId(call));
         List<@Nullable JsonObject> responses = new ArrayList<>();
         for (BatchedPoll poll : BatchedPoll.parseAll(call)) {
-            LeaderLock lock = locks.leaders().get(poll.lock());
+            LeaderLock lock = locks.leaderLocksByName().get(poll.lock());
             if (poll.hasWorkerExited() && lock != null) {
-                resignForExitedWorker(poll.worker(), lock);
+                resignForExitedWorker(poll.workerId(), lock);
             }
             if (poll.hasWorkerExited() && stream != null) {
-                stream.detachWorker(poll.lock(), poll.worker());
+                stream.detachWorker(poll.lock(), poll.workerId());
             }
             // A null entry makes the client repeat that poll as a separate request, whose response explains the error.
             if (poll.hasWorkerExited()
                     || lock == null
-                    || !lock.workers().stateMachine().isWithinWorkerLimit(poll.worker())) {
+                    || !lock.workers().coordinator().isWithinWorkerLimit(poll.workerId())) {
                 responses.add(null);
             } else {
                 responses.add(executePoll(lock, poll, stream));
@@ -91,7 +91,7 @@ final class ProcessRoutes {
 
     /** Returns the monotonic time from any election's clock. All elections of a sidecar share the same clock. */
     private long nowMillis() {
-        return locks.leaders().values().iterator().next().election().now().monotonic() / 1_000_000;
+        return locks.leaderLocksByName().values().iterator().next().election().now().monotonic() / 1_000_000;
     }
 
     /**
@@ -100,9 +100,9 @@ final class ProcessRoutes {
      */
     private static JsonObject executePoll(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
         if (stream != null) {
-            stream.attachWorker(lock, poll.worker());
+            stream.attachWorker(lock, poll.workerId());
         }
-        WorkerCoordinator.PollResponse polled = lock.poll(poll.worker(), poll.fencingTokens(), false);
+        WorkerCoordinator.PollResponse polled = lock.poll(poll.workerId(), poll.fencingTokens(), false);
         JsonObject json =
                 LockState.addTimingFields(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
         if (!polled.validityByTerm().isEmpty()

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 final class ProcessStream implements EventStream.Source {
 
     private final Call call;
-    private final EventStream events;
+    private final EventStream eventStream;
     private final PollSchedule pollSchedule = new PollSchedule();
 
     /**
@@ -30,20 +30,20 @@ final class ProcessStream implements EventStream.Source {
     private final Map<String, AttachedWorker> workersByLock = new HashMap<>();
 
     /** The names of the locks whose workers must poll, and have not been notified yet. */
-    private final Set<String> locksToNotify = new LinkedHashSet<>();
+    private final Set<String> locksNeedingPollEvent = new LinkedHashSet<>();
 
     private record AttachedWorker(String worker, Consumer<DisconnectCause> disconnect) {}
 
     ProcessStream(Call call) {
         this.call = call;
-        this.events = new EventStream(call, this, LockWorkers.NO_STALL_TIMEOUT);
+        this.eventStream = new EventStream(call, this, LockWorkers.INFINITE_STALL_TIMEOUT);
     }
 
     void start() {
         DisconnectDetector watch = DisconnectDetector.install(call);
         call.onCompletion(
                 () -> List.copyOf(workersByLock.values()).forEach(each -> each.disconnect.accept(watch.closeReason())));
-        events.start();
+        eventStream.start();
     }
 
     PollSchedule pollSchedule() {
@@ -65,7 +65,7 @@ final class ProcessStream implements EventStream.Source {
                     lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
             // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
             // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
-            Runnable stopListening = lock.events().listenUntilStopped(call, () -> {});
+            Runnable stopListening = lock.eventDispatcher().listenUntilStopped(call, () -> {});
             workersByLock.put(name, new AttachedWorker(worker, disconnect.andThen(_ -> stopListening.run())));
         }
         lock.workers().closeDedicatedStream(worker);
@@ -85,17 +85,17 @@ final class ProcessStream implements EventStream.Source {
      * produces only one event.
      */
     private void requestPoll(String lock) {
-        if (locksToNotify.isEmpty()) {
-            call.runOnEventLoop(events::sendIfChanged);
+        if (locksNeedingPollEvent.isEmpty()) {
+            call.runOnEventLoop(eventStream::sendIfChanged);
         }
-        locksToNotify.add(lock);
+        locksNeedingPollEvent.add(lock);
     }
 
     @Override
     public State state(boolean willBeSent) {
-        JsonArray locks = new JsonArray(List.copyOf(locksToNotify));
+        JsonArray locks = new JsonArray(List.copyOf(locksNeedingPollEvent));
         if (willBeSent) {
-            locksToNotify.clear();
+            locksNeedingPollEvent.clear();
         }
         return new State(new JsonObject().put("locks", locks), false);
     }

@@ -25,7 +25,7 @@ final class RequestParams {
     /**
      * Matches a duration in the form {@code H:MM:SS}, as Python prints a {@code timedelta} and .NET a {@code TimeSpan}.
      */
-    private static final Pattern CLOCK_DURATION_PATTERN =
+    private static final Pattern HOURS_MINUTES_SECONDS_PATTERN =
             Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
 
     private final JsonObject values;
@@ -167,7 +167,7 @@ final class RequestParams {
         Duration duration;
         try {
             duration = DurationText.parse(
-                    CLOCK_DURATION_PATTERN.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
+                    HOURS_MINUTES_SECONDS_PATTERN.matcher(String.valueOf(value)).replaceFirst("$1h$2m$3s"));
         } catch (IllegalArgumentException e) {
             throw new BadRequestException(name + ": " + e.getMessage(), e);
         }

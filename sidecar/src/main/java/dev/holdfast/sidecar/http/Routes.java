@@ -31,20 +31,20 @@ final class Routes {
     private static final int SEND_BUFFER_BYTES = 16 * 1024;
 
     private final Vertx vertx;
-    private final Connections connections;
+    private final Connections connectionLimiter;
     private final Function<HttpServerRequest, Optional<Problem>> requestFilter;
     private final List<Route> routes = new ArrayList<>();
     private boolean isKeepAliveEnabled = true;
-    private Runnable callListener = () -> {};
+    private Runnable applicationRequestListener = () -> {};
 
     /**
      * Creates a router without routes.
      *
      * @param requestFilter checks each request, and returns the error response if it must be rejected
      */
-    Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> requestFilter) {
+    Routes(Vertx vertx, Connections connectionLimiter, Function<HttpServerRequest, Optional<Problem>> requestFilter) {
         this.vertx = vertx;
-        this.connections = connections;
+        this.connectionLimiter = connectionLimiter;
         this.requestFilter = requestFilter;
     }
 
@@ -91,8 +91,8 @@ final class Routes {
      * Sets a listener that runs on the event loop for each request, except those to a route that was registered with
      * {@link #getForMonitoring}.
      */
-    void onCall(Runnable observer) {
-        callListener = observer;
+    void onApplicationRequest(Runnable observer) {
+        applicationRequestListener = observer;
     }
 
     private Routes add(HttpMethod method, String path, Consumer<Call> handler) {
@@ -117,7 +117,7 @@ final class Routes {
         return vertx.createHttpServer(options)
                 .requestHandler(this::handleRequest)
                 .invalidRequestHandler(Routes::rejectMalformedRequest)
-                .connectionHandler(connections)
+                .connectionHandler(connectionLimiter)
                 .listen(port, address);
     }
 
@@ -132,14 +132,14 @@ final class Routes {
             }
         }
         if (matching.isEmpty() || !matching.getFirst().isForMonitoring()) {
-            callListener.run();
+            applicationRequestListener.run();
         }
         // Do not store the segments of an unmatched path in the call, because there may be thousands.
         Call call = matching.isEmpty()
-                ? new Call(vertx, request, connections, List.of(), List.of())
+                ? new Call(vertx, request, connectionLimiter, List.of(), List.of())
                 : new Call(
-                        vertx, request, connections, path, matching.getFirst().segments());
-        Connection connection = connections.beginCall(call);
+                        vertx, request, connectionLimiter, path, matching.getFirst().segments());
+        Connection connection = connectionLimiter.beginCall(call);
         if (connection == null) {
             return;
         }

@@ -38,7 +38,7 @@ final class ShardEventSource implements EventStream.Source {
         JsonObject json = willBeSent ? lock.renderAndGrantValidity() : lock.renderWithoutValidity();
         List<Integer> atRisk = Stream.concat(shardEntries(json, "shards"), shardEntries(json, "leaving"))
                 .map(shard -> shard.getInteger("shard"))
-                .filter(lock.events()::isAtRisk)
+                .filter(lock.eventDispatcher()::isAtRisk)
                 .toList();
         shardsReportedAtRisk.retainAll(atRisk);
         if (lastSentJson != null && eventNameForChange(lastSentJson, json).isEmpty()) {
@@ -75,7 +75,7 @@ final class ShardEventSource implements EventStream.Source {
     }
 
     private static Optional<String> eventNameForChange(JsonObject before, JsonObject current) {
-        if (!hasSameTerms("shards", before, current) || !hasSameTerms("leaving", before, current)) {
+        if (!hasSameShardsAndTokens("shards", before, current) || !hasSameShardsAndTokens("leaving", before, current)) {
             return Optional.of("shards");
         }
         String state = current.getString("state");
@@ -85,7 +85,7 @@ final class ShardEventSource implements EventStream.Source {
                 : Optional.of(state.equals("NoQuorum") ? "no-quorum" : "state");
     }
 
-    private static boolean hasSameTerms(String fieldName, JsonObject before, JsonObject current) {
+    private static boolean hasSameShardsAndTokens(String fieldName, JsonObject before, JsonObject current) {
         return shardTokenPairs(before, fieldName).equals(shardTokenPairs(current, fieldName));
     }
 

@@ -42,37 +42,37 @@ final class ShardRoutes {
         boolean isFinished = query.optionalBoolean("finished").orElse(false);
         boolean wantsMore = query.optionalBoolean("more").orElse(true);
         Runnable respond = () -> call.respond(200, lock.poll(call, wantsMore, isFinished));
-        boolean othersWantMore = call.worker()
-                .filter(worker -> lock.workers().stateMachine().isTermWantedByOtherWorker(worker.id()))
+        boolean othersWantMore = call.workerHeaders()
+                .filter(worker -> lock.workers().coordinator().isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
-        lock.pollIntervals().onPoll(lock.shards().elections().getFirst().now());
-        if (isFinished || call.worker().isPresent()) {
-            lock.pollIntervals().markReleasesShardsEarly();
+        lock.pollIntervalTracker().onPoll(lock.shards().elections().getFirst().now());
+        if (isFinished || call.workerHeaders().isPresent()) {
+            lock.pollIntervalTracker().markReleasesShardsEarly();
         }
         boolean acceptsShards =
-                (wantsMore || othersWantMore) && lock.workers().stateMachine().acceptsShards();
+                (wantsMore || othersWantMore) && lock.workers().coordinator().acceptsShards();
         // The first poll waits until other pods can see that this pod wants shards. A worker's poll never waits,
         // because the worker might freeze meanwhile.
-        if (lock.shards().asked(acceptsShards) && call.worker().isEmpty()) {
+        if (lock.shards().asked(acceptsShards) && call.workerHeaders().isEmpty()) {
             call.whenReady(lock.whenJoined(), _ -> respond.run());
         } else {
             respond.run();
         }
     }
 
-    static void handleStatus(Call call, ShardState lock) {
+    static void handleReadOnlyStatus(Call call, ShardState lock) {
         RequestParams.parseQuery(call);
         call.respond(200, lock.renderWithoutValidity());
     }
 
     static void handleEvents(Call call, ShardState lock) {
         RequestParams.parseQuery(call);
-        if (call.worker().isPresent()) {
-            lock.workers().serveDedicatedStream(call, call.worker().get().id());
-        } else if (call.tryStartWaiting()) {
-            lock.pollIntervals().markReleasesShardsEarly();
+        if (call.workerHeaders().isPresent()) {
+            lock.workers().serveDedicatedStream(call, call.workerHeaders().get().id());
+        } else if (call.tryRegisterAsWaiting()) {
+            lock.pollIntervalTracker().markReleasesShardsEarly();
             EventStream stream = new EventStream(call, new ShardEventSource(lock));
-            lock.events().listen(call, stream::sendIfChanged);
+            lock.eventDispatcher().listen(call, stream::sendIfChanged);
             call.onCompletion(lock.shards().follow());
             stream.start();
         }
@@ -85,8 +85,8 @@ final class ShardRoutes {
         Optional<Long> shard = body.optionalLong("shard");
         Optional<Long> token = body.optionalLong("fencingToken");
         Optional<Duration> standDown =
-                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN);
-        lock.pollIntervals().markReleasesShardsEarly();
+                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_DURATION);
+        lock.pollIntervalTracker().markReleasesShardsEarly();
         if (shard.isPresent() && token.isPresent()) {
             releaseShard(call, lock, shard.get(), token.get(), standDown);
         } else if (shard.isEmpty() && token.isEmpty()) {
@@ -107,7 +107,7 @@ final class ShardRoutes {
             lock.shards().asked(false); // Stop accepting shards first, or this one could return before the next poll.
         }
         CompletableFuture<Boolean> released = lock.workers().resign(call.workerId(), election, token)
-                ? election.resign(token, lock.workers().standDown(call, standDown))
+                ? election.resign(token, lock.workers().standDownDuration(call, standDown))
                 : CompletableFuture.completedFuture(false);
         call.whenReady(released, wasHeld -> {
             if (wasHeld) {
@@ -123,8 +123,8 @@ final class ShardRoutes {
     }
 
     private static void handOverAllShards(Call call, ShardState lock, Optional<Duration> standDown) {
-        boolean isWholePod = call.worker()
-                .map(worker -> lock.workers().stateMachine().removeShardWorker(worker.id()))
+        boolean isWholePod = call.workerHeaders()
+                .map(worker -> lock.workers().coordinator().removeShardWorker(worker.id()))
                 .orElse(true);
         if (isWholePod) {
             lock.shards().handOver(standDown);

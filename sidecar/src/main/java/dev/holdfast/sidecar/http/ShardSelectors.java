@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
  */
 final class ShardSelectors {
 
-    private static final int HEX_DIGITS = 16;
+    private static final int HASH_HEX_DIGIT_COUNT = 16;
 
     /**
      * The number of possible hash values, which is 2 to the power of 64, because the API server hashes a field to 64
@@ -33,6 +33,6 @@ final class ShardSelectors {
                 .multiply(BigInteger.valueOf(shard))
                 .divide(BigInteger.valueOf(count))
                 .toString(16);
-        return "0x" + "0".repeat(Math.max(0, HEX_DIGITS - digits.length())) + digits;
+        return "0x" + "0".repeat(Math.max(0, HASH_HEX_DIGIT_COUNT - digits.length())) + digits;
     }
 }

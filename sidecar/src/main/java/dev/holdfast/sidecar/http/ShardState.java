@@ -27,7 +27,7 @@ final class ShardState {
      * How long the first poll waits for this pod to appear in the roster, which is the list in Redis of the pods that
      * share the shards. A sidecar that has just started on a busy host needs seconds to reach its Redis nodes.
      */
-    private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration ROSTER_JOIN_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod
@@ -36,10 +36,10 @@ final class ShardState {
     private static final Duration REJOIN_POLL_INTERVAL = Duration.ofMillis(500);
 
     private final Shards shards;
-    private final ShardEventDispatcher events;
+    private final ShardEventDispatcher eventDispatcher;
     private final LockWorkers workers;
-    private final PollIntervalTracker pollIntervals = new PollIntervalTracker();
-    private List<String> selectors = List.of();
+    private final PollIntervalTracker pollIntervalTracker = new PollIntervalTracker();
+    private List<String> kubernetesSelectorsByShard = List.of();
 
     /**
      * For each shard, the fencing token of the last term whose work the application has finished. That term is being
@@ -47,12 +47,12 @@ final class ShardState {
      */
     private final long[] finishedTokensByShard = new long[Shards.MOST];
 
-    private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
+    private volatile CompletableFuture<Boolean> rosterJoinFuture = new CompletableFuture<>();
 
     /** Subscribes to the shards. Create it before they start, so that it misses no events. */
     ShardState(Shards shards, LockWorkers workers) {
         this.shards = shards;
-        this.events = new ShardEventDispatcher(shards);
+        this.eventDispatcher = new ShardEventDispatcher(shards);
         this.workers = workers;
         shards.observe(this::completeIfJoined);
     }
@@ -65,12 +65,12 @@ final class ShardState {
         return shards;
     }
 
-    PollIntervalTracker pollIntervals() {
-        return pollIntervals;
+    PollIntervalTracker pollIntervalTracker() {
+        return pollIntervalTracker;
     }
 
-    ShardEventDispatcher events() {
-        return events;
+    ShardEventDispatcher eventDispatcher() {
+        return eventDispatcher;
     }
 
     /**
@@ -79,16 +79,16 @@ final class ShardState {
      * pod, which must already be able to hand its shards to this one.
      */
     CompletableFuture<Boolean> whenJoined() {
-        joined = new CompletableFuture<Boolean>()
-                .completeOnTimeout(false, JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        rosterJoinFuture = new CompletableFuture<Boolean>()
+                .completeOnTimeout(false, ROSTER_JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         completeIfJoined();
-        return joined;
+        return rosterJoinFuture;
     }
 
     private void completeIfJoined() {
         Participation participation = shards.participation();
         if (participation instanceof Participation.Enlisted || participation instanceof Participation.OtherCount) {
-            joined.complete(true);
+            rosterJoinFuture.complete(true);
         }
     }
 
@@ -97,7 +97,7 @@ final class ShardState {
      * {@code validForMs} has passed.
      */
     JsonObject renderAndGrantValidity() {
-        return render(workers::grantAnonymousValidity, true, (_, _) -> false);
+        return render(workers::grantValidityWithoutWorkerId, true, (_, _) -> false);
     }
 
     /**
@@ -109,12 +109,12 @@ final class ShardState {
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
         BiPredicate<Election, Long> tryFinish =
                 (election, token) -> isFinished && workers.resign(call.workerId(), election, token);
-        if (call.worker().isEmpty()) {
-            return render(workers::grantAnonymousValidity, true, tryFinish);
+        if (call.workerHeaders().isEmpty()) {
+            return render(workers::grantValidityWithoutWorkerId, true, tryFinish);
         }
-        WorkerHeaders worker = call.worker().get();
-        WorkerCoordinator.PollResponse polled = workers.stateMachine()
-                .poll(new WorkerCoordinator.PollRequest(worker.id(), worker.tokens(), wantsMore, false));
+        WorkerHeaders worker = call.workerHeaders().get();
+        WorkerCoordinator.PollResponse polled = workers.coordinator()
+                .poll(new WorkerCoordinator.PollRequest(worker.id(), worker.fencingTokens(), wantsMore, false));
         boolean waitsToRejoin =
                 wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
         return LockState.addTimingFields(
@@ -136,18 +136,18 @@ final class ShardState {
     }
 
     private JsonObject render(
-            Function<Election, Leadership> view, boolean grantsValidity, BiPredicate<Election, Long> tryFinish) {
+            Function<Election, Leadership> leadershipOf, boolean grantsValidity, BiPredicate<Election, Long> tryFinish) {
         List<Election> elections = shards.elections();
-        if (selectors.size() != elections.size()) {
-            selectors = ShardSelectors.of(elections.size());
+        if (kubernetesSelectorsByShard.size() != elections.size()) {
+            kubernetesSelectorsByShard = ShardSelectors.of(elections.size());
         }
         JsonArray kept = new JsonArray();
         JsonArray leaving = new JsonArray();
         long minValidForMillis = Long.MAX_VALUE;
-        boolean isStopping = events.isStopping();
+        boolean isStopping = eventDispatcher.isStopping();
         for (int shard = 0; shard < elections.size(); shard++) {
             Election election = elections.get(shard);
-            Leadership leadership = view.apply(election);
+            Leadership leadership = leadershipOf.apply(election);
             isStopping |= leadership instanceof Leadership.Stopping;
             if (!(leadership instanceof Leadership.Leading leading)
                     || leading.fencingToken() == finishedTokensByShard[shard]) {
@@ -161,17 +161,17 @@ final class ShardState {
             long validFor = grantsValidity ? leading.validFor().toMillis() : 0;
             minValidForMillis = Math.min(minValidForMillis, validFor);
             boolean isLeaving = leading.handingOver()
-                    && !(events.isPlannedMove(shard, leading.fencingToken())
-                            && pollIntervals.allowsAnotherRound(Duration.ofMillis(validFor)));
+                    && !(eventDispatcher.isPlannedHandOver(shard, leading.fencingToken())
+                            && pollIntervalTracker.hasTimeForAnotherWorkRound(Duration.ofMillis(validFor)));
             JsonArray list = isLeaving ? leaving : kept;
             list.add(new JsonObject()
                     .put("shard", shard)
                     .put("fencingToken", leading.fencingToken())
                     .put("validForMs", validFor)
-                    .put("shardSelector", selectors.get(shard)));
+                    .put("shardSelector", kubernetesSelectorsByShard.get(shard)));
         }
         if (elections.size() != shards.elections().size()) {
-            return render(view, grantsValidity, tryFinish); // Retry, because the shard count changed meanwhile.
+            return render(leadershipOf, grantsValidity, tryFinish); // Retry, because the shard count changed meanwhile.
         }
         Election any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();
@@ -181,7 +181,7 @@ final class ShardState {
             json.put("message", explainNoShards());
         }
         return json.put("held", false)
-                .put("of", selectors.size())
+                .put("of", kubernetesSelectorsByShard.size())
                 .put("validForMs", minValidForMillis == Long.MAX_VALUE ? 0 : minValidForMillis)
                 .put("shards", kept)
                 .put("leaving", leaving)
@@ -191,13 +191,13 @@ final class ShardState {
     private void addStateFields(JsonObject json, boolean isStopping, List<NodeStatus> nodes, int needed) {
         if (isStopping) {
             json.put("state", "Stopping");
-        } else if (LockState.countVotingNodes(nodes) < needed) {
+        } else if (LockState.countRedisNodesAvailableForQuorum(nodes) < needed) {
             json.put("state", "NoQuorum");
         } else if (shards.participation() instanceof Participation.OtherCount other) {
             json.put("state", "OtherShardCount")
                     .put(
                             "message",
-                            "this pod has " + selectors.size() + " shards of " + shards.lock() + ", and " + other.pod()
+                            "this pod has " + kubernetesSelectorsByShard.size() + " shards of " + shards.lock() + ", and " + other.pod()
                                     + " has " + other.shards()
                                     + "; it takes none until all pods with another number have ended");
         } else {
@@ -206,10 +206,10 @@ final class ShardState {
     }
 
     private String explainNoShards() {
-        if (!workers.stateMachine().acceptsShards()) {
+        if (!workers.coordinator().acceptsShards()) {
             return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again, or still runs on a shard that has moved";
         }
-        if (workers.stateMachine().isBackingOffWithoutWorker()) {
+        if (workers.coordinator().isBackingOffWithoutWorker()) {
             return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"
                     + " worker polls, or in some minutes; to read the state, use GET /v1/locks/" + shards.lock()
                     + "/status";

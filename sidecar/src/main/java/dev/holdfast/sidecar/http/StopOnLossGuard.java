@@ -41,7 +41,7 @@ public final class StopOnLossGuard {
      * How long this pod stops campaigning after it has given up a lease that is shorter than its containers need to
      * stop. Meanwhile, a pod whose containers stop faster can acquire the lock.
      */
-    private static final Duration SHORT_LEASE_STAND_DOWN = Duration.ofSeconds(10);
+    private static final Duration CAMPAIGN_DELAY_AFTER_SHORT_LEASE = Duration.ofSeconds(10);
 
     private final List<Election> elections;
     private final Duration containerStopTimeout;
@@ -53,7 +53,7 @@ public final class StopOnLossGuard {
      */
     private boolean hasProbeSucceeded;
 
-    private boolean isStopping;
+    private boolean isSidecarStopping;
     private @Nullable FailedProbe permanentFailure;
     private Optional<FailedProbe> lastReportedFailure = Optional.empty();
 
@@ -93,8 +93,8 @@ public final class StopOnLossGuard {
      * Whether all locks are valid for long enough to start the containers. It only checks, and does not make a
      * hand-over wait.
      */
-    synchronized boolean mayStart() {
-        return findFailure(Election::leadership).isEmpty();
+    synchronized boolean mayContainersStart() {
+        return findProbeFailure(Election::leadership).isEmpty();
     }
 
     /**
@@ -109,7 +109,7 @@ public final class StopOnLossGuard {
     synchronized Optional<FailedProbe> checkLiveness() {
         Optional<FailedProbe> refusal = tryGrantValidity(containerStopTimeout);
         hasProbeSucceeded |= refusal.isEmpty();
-        if (!isStopping && !refusal.equals(lastReportedFailure)) {
+        if (!isSidecarStopping && !refusal.equals(lastReportedFailure)) {
             lastReportedFailure = refusal;
             reportProbeResult(refusal);
         }
@@ -130,7 +130,7 @@ public final class StopOnLossGuard {
                         .addKeyValue("lock", election.lock())
                         .addKeyValue("neededLeaseDuration", containerStopTimeout.multipliedBy(2))
                         .log("the lease is too short for holdfast.dev/on-lost: Stop; the containers do not start");
-                var _ = election.handOver(Optional.of(SHORT_LEASE_STAND_DOWN));
+                var _ = election.handOver(Optional.of(CAMPAIGN_DELAY_AFTER_SHORT_LEASE));
             }
         }
     }
@@ -140,10 +140,10 @@ public final class StopOnLossGuard {
      * probe grants nothing and does not delay the hand-over of the other locks.
      */
     private Optional<FailedProbe> tryGrantValidity(Duration time) {
-        return findFailure(Election::leadership).or(() -> findFailure(election -> election.promise(time)));
+        return findProbeFailure(Election::leadership).or(() -> findProbeFailure(election -> election.promise(time)));
     }
 
-    private Optional<FailedProbe> findFailure(Function<Election, Leadership> state) {
+    private Optional<FailedProbe> findProbeFailure(Function<Election, Leadership> state) {
         if (permanentFailure != null) {
             return Optional.of(permanentFailure);
         }
@@ -185,7 +185,7 @@ public final class StopOnLossGuard {
         if (reason == Reason.STOPPED) {
             // The sidecar is shutting down, usually because the application has finished, so do not log the failing
             // probes.
-            isStopping = true;
+            isSidecarStopping = true;
         } else {
             elections.forEach(Election::stop);
         }

@@ -26,20 +26,20 @@ import java.util.concurrent.TimeUnit;
  */
 final class UnreadResponseDetector extends ChannelDuplexHandler {
 
-    private static final long INITIAL_CHECK_DELAY_MILLIS = 10;
+    private static final long INITIAL_RESET_CHECK_DELAY_MILLIS = 10;
 
     /**
      * The longest delay between two checks for a reset. The delay doubles each time, so the checks last about five
      * seconds in total.
      */
-    private static final long MAX_CHECK_DELAY_MILLIS = 2560;
+    private static final long MAX_RESET_CHECK_DELAY_MILLIS = 2560;
 
     /**
      * How long the sidecar waits for the client to disconnect first, if the request had {@code Connection: close}.
      * After that, the sidecar half-closes the connection. From then on, it can detect a TCP reset only if the client
      * closes both directions at once.
      */
-    private static final long LINGER_MILLIS = 20;
+    private static final long CLIENT_CLOSE_WAIT_MILLIS = 20;
 
     private final Runnable onUnreadResponse;
 
@@ -61,7 +61,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         Channel channel = NettyChannels.of(call.request().connection());
         // Without this option, Netty would close the channel as soon as the client half-closes the connection.
         channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        channel.pipeline().addFirst(new UnreadResponseDetector(call.closesConnection(), onUnreadResponse));
+        channel.pipeline().addFirst(new UnreadResponseDetector(call.expectsConnectionClose(), onUnreadResponse));
     }
 
     /**
@@ -82,7 +82,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
             // Use two chained timers. A busy event loop may fire the first one before it has read the client's
             // disconnect. The second one gives it a chance to read that first.
             Runnable end = () -> context.executor().schedule(() -> shutdownOutput(context), 1, TimeUnit.MILLISECONDS);
-            context.executor().schedule(end, LINGER_MILLIS, TimeUnit.MILLISECONDS);
+            context.executor().schedule(end, CLIENT_CLOSE_WAIT_MILLIS, TimeUnit.MILLISECONDS);
         } else {
             context.close(promise);
         }
@@ -93,7 +93,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         DuplexChannel channel = (DuplexChannel) context.channel();
         if (!channel.isInputShutdown()) {
             channel.shutdownOutput();
-            context.executor().schedule(() -> context.close(), 2 * MAX_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+            context.executor().schedule(() -> context.close(), 2 * MAX_RESET_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -107,7 +107,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
             if (((DuplexChannel) context.channel()).isOutputShutdown()) {
                 context.close();
             } else {
-                pollForReset(context, INITIAL_CHECK_DELAY_MILLIS);
+                pollForReset(context, INITIAL_RESET_CHECK_DELAY_MILLIS);
             }
         }
         context.fireUserEventTriggered(event);
@@ -120,7 +120,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         if (isReset(context.channel())) {
             onUnreadResponse.run();
             context.close();
-        } else if (delayMillis > MAX_CHECK_DELAY_MILLIS) {
+        } else if (delayMillis > MAX_RESET_CHECK_DELAY_MILLIS) {
             context.close();
         } else {
             context.executor()

@@ -12,9 +12,9 @@ import java.util.stream.Stream;
  * The request headers with which a worker identifies itself. Headers are used because older sidecars reject unknown
  * query parameters and body fields.
  *
- * @param tokens the fencing tokens of the terms under which the worker is still working
+ * @param fencingTokens the fencing tokens of the terms under which the worker is still working
  */
-record WorkerHeaders(String id, Set<Long> tokens) {
+record WorkerHeaders(String id, Set<Long> fencingTokens) {
 
     private static final String WORKER_HEADER = "Holdfast-Worker";
     private static final String TOKENS_HEADER = "Holdfast-Tokens";

@@ -50,7 +50,7 @@ class LeaseListTest extends TwoPods {
     @Test
     void theListIsNoSignOfTheApplication() throws Exception {
         AtomicInteger signs = new AtomicInteger();
-        pods.api.onCall(signs::incrementAndGet);
+        pods.api.onApplicationRequest(signs::incrementAndGet);
 
         list(pods.portOfA, "");
         assertThat(signs).hasValue(0);

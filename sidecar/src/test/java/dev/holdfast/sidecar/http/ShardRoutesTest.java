@@ -225,7 +225,7 @@ class ShardRoutesTest {
         Semaphore blocked = new Semaphore(0);
         try (EventReader events = pod.events()) {
             events.next();
-            pod.api.onCall(blocked::acquireUninterruptibly);
+            pod.api.onApplicationRequest(blocked::acquireUninterruptibly);
             pods.getAsync(pod.port, "/openapi.yaml");
             await().atMost(LEASE).until(blocked::hasQueuedThreads);
 
