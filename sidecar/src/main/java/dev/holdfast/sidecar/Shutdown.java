@@ -246,7 +246,7 @@ record Shutdown(
         environment.after(
                 delay.toNanos(),
                 () -> pod.read().thenAccept(view -> {
-                    if (view.containers() == ContainersPhase.FINISHED) {
+                    if (view.containersPhase() == ContainersPhase.FINISHED) {
                         Thread.ofVirtual().name("release").start(this::releaseAll);
                     } else {
                         releaseWhenPodFinishes(pod, delay.multipliedBy(2));

@@ -138,7 +138,7 @@ public final class SidecarMain {
         });
         OwnPod pod = podConditions.map(OwnPod.class::cast).orElseGet(OwnPod.Unavailable::new);
         OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.systemUTC());
-        pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.restarts())));
+        pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.containerRestarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
         this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
@@ -265,7 +265,7 @@ public final class SidecarMain {
                 election,
                 startPolicy,
                 environment,
-                () -> podConditions.ifPresent(maintained -> maintained.onChange(election.lock())));
+                () -> podConditions.ifPresent(maintained -> maintained.onLockChanged(election.lock())));
         podConditions.ifPresent(maintained -> maintained.maintainCondition(election, priority::podConditionFlags));
         metrics.add(election);
         election.observe(new ElectionEventLogger(election, cpuWatch::isStarved));
@@ -282,7 +282,7 @@ public final class SidecarMain {
         shards.expectResize(lock.pendingShardCount() > 0);
         shards.suspend(lock.suspend());
         IntConsumer confirm =
-                next -> podConditions.ifPresent(maintained -> maintained.confirmResize(shards.lock(), next));
+                next -> podConditions.ifPresent(maintained -> maintained.confirmShardCountChange(shards.lock(), next));
         confirm.accept(lock.pendingShardCount());
         return new ServedShards(shards, confirm);
     }

@@ -10,14 +10,14 @@ import java.util.Set;
 /**
  * The state of the application's containers, derived from this pod's status in the API server.
  *
- * @param hasEnded whether all containers have stopped for good, which is meaningful only after the sidecar has received
+ * @param hasStoppedForGood whether all containers have stopped for good, which is meaningful only after the sidecar has received
  *     SIGTERM. It is true if the status shows all containers as terminated. It is also true while the grace period
  *     lasts, by the API server's clock, because until then the kubelet stops the sidecar only after the application.
  *     When the grace period expires, it kills all containers together
  * @param isDown whether no container is running, because each one is crashing, has terminated or cannot start
  * @param isInCrashLoopBackOff whether the application is down, and one container is also in {@code CrashLoopBackOff}
  */
-record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopBackOff) {
+record ApplicationState(boolean hasStoppedForGood, boolean isDown, boolean isInCrashLoopBackOff) {
 
     /**
      * The margin for comparing the deletion timestamp with the API server's time, because both are rounded to seconds.
@@ -28,7 +28,7 @@ record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopB
      * The values of a container status's {@code state.waiting.reason} that are no failure: the container is being
      * created, or waits for an init container such as this sidecar.
      */
-    private static final Set<String> STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
+    private static final Set<String> NORMAL_WAITING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
     /**
      * Derives the application's state from a pod object.
@@ -49,7 +49,7 @@ record ApplicationState(boolean hasEnded, boolean isDown, boolean isInCrashLoopB
 
     static boolean isDown(JsonObject state) {
         return state.containsKey("terminated")
-                || (state.containsKey("waiting") && !STARTING_REASONS.contains(waitingReason(state)));
+                || (state.containsKey("waiting") && !NORMAL_WAITING_REASONS.contains(waitingReason(state)));
     }
 
     /** Returns the reason why a container is waiting, with {@code ContainerCreating} as the default. */

@@ -25,7 +25,7 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
             return restartedAt.filter(time::isBefore).isPresent();
         }
 
-        private boolean includes(Instant time) {
+        private boolean wasRunningAt(Instant time) {
             return hasRestartedSince(time)
                     && startedAt.filter(start -> !start.isAfter(time)).isPresent();
         }
@@ -51,7 +51,7 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
      */
     public boolean haveAllRestartedSince(Instant time) {
         return previousRuns.stream().allMatch(run -> run.hasRestartedSince(time))
-                && previousRuns.stream().anyMatch(run -> run.includes(time));
+                && previousRuns.stream().anyMatch(run -> run.wasRunningAt(time));
     }
 
     /** Whether any container has restarted since {@code time}. */

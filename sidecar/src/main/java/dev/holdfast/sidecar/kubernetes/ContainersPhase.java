@@ -14,7 +14,7 @@ public enum ContainersPhase {
      * All containers are running, but one has only just started. A crash-looping container looks like this after each
      * restart.
      */
-    NEW,
+    JUST_STARTED,
     /** All containers have been running for at least {@link #MIN_UPTIME}. */
     STEADY,
     /** No container is running, and one cannot start or has crashed repeatedly. */
@@ -56,7 +56,7 @@ public enum ContainersPhase {
                         MIN_UPTIME,
                         JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt"),
                         now));
-        return isNew ? NEW : STEADY;
+        return isNew ? JUST_STARTED : STEADY;
     }
 
     private static boolean isFailing(JsonObject status) {

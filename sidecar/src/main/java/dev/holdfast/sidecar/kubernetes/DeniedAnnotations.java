@@ -28,24 +28,24 @@ final class DeniedAnnotations {
      * The denied values by annotation name. Only that exact value is omitted from patches. A new value is sent, in case
      * the policy has changed.
      */
-    private final Map<String, @Nullable Object> deniedValues = new HashMap<>();
+    private final Map<String, @Nullable Object> deniedValuesByName = new HashMap<>();
 
-    private Tick deniedAt;
+    private Tick lastDeniedAt;
 
     DeniedAnnotations(Environment environment) {
         this.environment = environment;
-        this.deniedAt = environment.now();
+        this.lastDeniedAt = environment.now();
     }
 
     /** Returns the given annotations without those that were recently denied. */
     JsonObject withoutDenied(JsonObject annotations) {
-        if (environment.now().leastSince(deniedAt) >= DENIAL_TTL.toNanos()) {
-            deniedValues.clear();
+        if (environment.now().leastSince(lastDeniedAt) >= DENIAL_TTL.toNanos()) {
+            deniedValuesByName.clear();
         }
         JsonObject allowed = new JsonObject();
         annotations.forEach(each -> {
-            if (!deniedValues.containsKey(each.getKey())
-                    || !Objects.equals(deniedValues.get(each.getKey()), each.getValue())) {
+            if (!deniedValuesByName.containsKey(each.getKey())
+                    || !Objects.equals(deniedValuesByName.get(each.getKey()), each.getValue())) {
                 allowed.put(each.getKey(), each.getValue());
             }
         });
@@ -62,8 +62,8 @@ final class DeniedAnnotations {
                 && failure.status() == HTTP_FORBIDDEN
                 && failure.reason().contains("denied request");
         if (isDenied) {
-            sent.forEach(each -> deniedValues.put(each.getKey(), each.getValue()));
-            deniedAt = environment.now();
+            sent.forEach(each -> deniedValuesByName.put(each.getKey(), each.getValue()));
+            lastDeniedAt = environment.now();
         }
         return isDenied;
     }

@@ -57,7 +57,7 @@ record PodCondition(
             // This pod still leads, but must hand over. Report "not held" now, so that it leaves the lock's Service
             // endpoints immediately. The election releases the lock only when the validity that the application was
             // given has expired.
-            case Leadership.Leading _ -> unmetConditionReport(election).handingOver();
+            case Leadership.Leading _ -> mayNotLeadReport(election).handingOver();
             // Report a suspended lock before any other cause, because the operator must be able to see when this pod
             // has noticed the end of the suspension.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
@@ -65,7 +65,7 @@ record PodCondition(
             case Leadership.Following(var holder)
             when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
             case Leadership.Following(var holder) ->
-                unmetConditionReport(election).watching(holder.map(Holder::pod));
+                mayNotLeadReport(election).watching(holder.map(Holder::pod));
             case Leadership.NoQuorum _ -> noQuorumReport(election);
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
@@ -106,7 +106,7 @@ record PodCondition(
             case Leadership.NoQuorum _ -> noQuorumReport(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
-            case Leadership.Following _, Leadership.Leading _ -> participationReport(shards, elections.size());
+            case Leadership.Following _, Leadership.Leading _ -> shardMembershipReport(shards, elections.size());
         };
     }
 
@@ -115,7 +115,7 @@ record PodCondition(
                 lock, false, report.reason(), ConditionMessage.of(report, flags).text(), 0, 0);
     }
 
-    private static CandidateReport participationReport(Shards shards, int shardCount) {
+    private static CandidateReport shardMembershipReport(Shards shards, int shardCount) {
         if (shards.obstacle().equals(Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM))) {
             return CandidateReport.askingTooSeldom(shards.pollTimeout());
         }
@@ -143,7 +143,7 @@ record PodCondition(
         return of(lock, CandidateReport.stopping(), Set.of());
     }
 
-    private static CandidateReport unmetConditionReport(Election election) {
+    private static CandidateReport mayNotLeadReport(Election election) {
         return election.unmet().contains(Election.Condition.IN_ORDER)
                 ? CandidateReport.lacksEarlierLock()
                 : CandidateReport.unhealthy();

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps one condition of this pod up to date for each of its Leader and Shards locks. Thread-safe, and never blocks.
  *
- * <p>{@link #sendOrSchedule} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
+ * <p>{@link #sendOrSchedulePatch} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
  * again. At most one request is in flight, and it carries the state at the time of sending. Each response contains the
  * pod, so it also shows whether the application is running.
  */
@@ -78,7 +78,7 @@ public final class PodConditions implements OwnPod {
      * How soon the pod is read again after the application has gone down. The kubelet's first restart backoff has
      * passed by then, so the read can show the restart.
      */
-    static final Duration RESTART_CHECK_DELAY = Duration.ofSeconds(12);
+    static final Duration APPLICATION_RESTART_CHECK_DELAY = Duration.ofSeconds(12);
 
     /** The minimum interval between two patches of a CPU-starved sidecar, whose locks may flap constantly. */
     static final Duration MIN_PATCH_INTERVAL_WHILE_STARVED = Duration.ofSeconds(2);
@@ -98,38 +98,38 @@ public final class PodConditions implements OwnPod {
     private final Environment environment;
     private final Clock wallClock;
     private final Tick createdAt;
-    private final Map<String, Supplier<PodCondition>> conditionSuppliers = new TreeMap<>();
-    private final Map<String, PodCondition> desiredConditions = new TreeMap<>();
-    private final Map<String, Instant> lastTransitionTimes = new HashMap<>();
-    private final Map<String, Integer> nextShardCounts = new HashMap<>();
+    private final Map<String, Supplier<PodCondition>> conditionSuppliersByLock = new TreeMap<>();
+    private final Map<String, PodCondition> desiredConditionsByLock = new TreeMap<>();
+    private final Map<String, Instant> lastTransitionTimesByLock = new HashMap<>();
+    private final Map<String, Integer> confirmedShardCountsByLock = new HashMap<>();
 
     /** The conditions that the API server is known to have stored, by lock name. */
-    private final Map<String, PodCondition> appliedConditions = new HashMap<>();
+    private final Map<String, PodCondition> appliedConditionsByLock = new HashMap<>();
 
     private final DeniedAnnotations deniedAnnotations;
-    private final Set<Integer> loggedFailureStatuses = new HashSet<>();
-    private final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+    private final Set<Integer> loggedHttpErrorStatuses = new HashSet<>();
+    private final CompletableFuture<Boolean> finalPatchResult = new CompletableFuture<>();
     private final PodReaders readers = new PodReaders();
-    private BooleanSupplier holdsKeys = () -> false;
+    private BooleanSupplier holdsMutexKeys = () -> false;
     private Consumer<Boolean> applicationRunningListener = _ -> {};
     private boolean isStarted;
     private boolean isStopping;
     private @Nullable InFlightPatch inFlightPatch;
-    private Environment.Timer timer = () -> {};
-    private Duration backoff = INITIAL_BACKOFF;
+    private Environment.Timer nextPatchTimer = () -> {};
+    private Duration retryBackoff = INITIAL_BACKOFF;
     private long failedRequestCount;
     private boolean isApplicationDown;
     private boolean isCpuStarved;
 
     /** Whether a patch must be sent even if no condition has changed, for example to read the pod or to retry. */
-    private boolean mustSend;
+    private boolean mustPatchEvenIfUnchanged;
 
-    private boolean needsResend;
+    private boolean mustResendAllAtNextResync;
 
     /**
      * The value for {@code holdfast.dev/may-start} that the API server has not applied yet; null if none is pending.
      */
-    private @Nullable String pendingMayStartValue;
+    private @Nullable String pendingMayStartAnnotation;
 
     // The following times are in nanoseconds since this object was created.
 
@@ -165,22 +165,22 @@ public final class PodConditions implements OwnPod {
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      *
      * @param priorityFlags supplies the flags for the condition's message that describe this pod's priority as a
-     *     standby. It must not acquire any Java lock. Call {@link #onChange} when its result changes
+     *     standby. It must not acquire any Java lock. Call {@link #onLockChanged} when its result changes
      */
     public void maintainCondition(Election election, Supplier<Set<Flag>> priorityFlags) {
         maintainCondition(election.lock(), () -> PodCondition.of(election, flagsOf(election, priorityFlags.get())));
-        election.observe(_ -> onChange(election.lock()));
+        election.observe(_ -> onLockChanged(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void maintainCondition(Shards shards) {
         maintainCondition(
                 shards.lock(),
-                () -> PodCondition.of(shards, flagsOf(shards), nextShardCounts.getOrDefault(shards.lock(), 0)));
-        shards.observe(() -> onChange(shards.lock()));
+                () -> PodCondition.of(shards, flagsOf(shards), confirmedShardCountsByLock.getOrDefault(shards.lock(), 0)));
+        shards.observe(() -> onLockChanged(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
-                onChange(shards.lock());
+                onLockChanged(shards.lock());
             }
         }));
     }
@@ -212,9 +212,9 @@ public final class PodConditions implements OwnPod {
     /**
      * Reports to the operator that this pod is ready for a new shard count. A count of 0 withdraws the confirmation.
      */
-    public synchronized void confirmResize(String lock, int shards) {
-        nextShardCounts.put(lock, shards);
-        sendOrSchedule();
+    public synchronized void confirmShardCountChange(String lock, int shards) {
+        confirmedShardCountsByLock.put(lock, shards);
+        sendOrSchedulePatch();
     }
 
     /**
@@ -223,23 +223,23 @@ public final class PodConditions implements OwnPod {
      */
     public synchronized void setCpuStarved(boolean isStarved) {
         isCpuStarved = isStarved;
-        sendOrSchedule();
+        sendOrSchedulePatch();
     }
 
     synchronized void maintainCondition(String lock, Supplier<PodCondition> source) {
-        conditionSuppliers.put(lock, source);
+        conditionSuppliersByLock.put(lock, source);
     }
 
     /**
      * Registers a listener that is told whether the application is running. The pod's status is polled for that while
      * this pod holds a lock or key. Call it before {@link #start}.
      *
-     * @param holdsKeys whether this pod holds keys for the application
+     * @param holdsMutexKeys whether this pod holds keys for the application
      * @param applicationRunningListener called on any thread after each change, and repeatedly while the application is
      *     down. Initially, the application counts as running
      */
-    public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> applicationRunningListener) {
-        this.holdsKeys = holdsKeys;
+    public synchronized void watchApplication(BooleanSupplier holdsMutexKeys, Consumer<Boolean> applicationRunningListener) {
+        this.holdsMutexKeys = holdsMutexKeys;
         this.applicationRunningListener = applicationRunningListener;
     }
 
@@ -251,9 +251,9 @@ public final class PodConditions implements OwnPod {
     @Override
     public synchronized CompletableFuture<PodView> read() {
         CompletableFuture<PodView> view = readers.addPendingRead();
-        mustSend = true;
+        mustPatchEvenIfUnchanged = true;
         retryAtNanos = 0;
-        sendOrSchedule();
+        sendOrSchedulePatch();
         return view;
     }
 
@@ -261,17 +261,17 @@ public final class PodConditions implements OwnPod {
      * Sends all conditions again, because the API server may have lost them, and returns the pod like {@link #read}.
      */
     public synchronized CompletableFuture<PodView> resendAll() {
-        appliedConditions.clear();
+        appliedConditionsByLock.clear();
         return read();
     }
 
     @Override
     public synchronized void setStartAllowed(boolean isAllowed) {
         String value = isAllowed ? "true" : "";
-        if (!value.equals(pendingMayStartValue)) {
-            pendingMayStartValue = value;
-            mustSend = true;
-            sendOrSchedule();
+        if (!value.equals(pendingMayStartAnnotation)) {
+            pendingMayStartAnnotation = value;
+            mustPatchEvenIfUnchanged = true;
+            sendOrSchedulePatch();
         }
     }
 
@@ -282,7 +282,7 @@ public final class PodConditions implements OwnPod {
     public synchronized void start() {
         isStarted = true;
         nextResyncAtNanos = elapsedNanos() + RESYNC_INTERVAL.toNanos();
-        sendOrSchedule();
+        sendOrSchedulePatch();
     }
 
     /**
@@ -296,14 +296,14 @@ public final class PodConditions implements OwnPod {
             isStopping = true;
             // Force a request, because only a pod status that is read after SIGTERM shows whether the application has
             // exited.
-            mustSend = true;
+            mustPatchEvenIfUnchanged = true;
             retryAtNanos = 0;
             if (!isStarted) {
-                stopped.complete(false);
+                finalPatchResult.complete(false);
             }
-            sendOrSchedule();
+            sendOrSchedulePatch();
         }
-        return stopped;
+        return finalPatchResult;
     }
 
     /** Returns the total number of failed requests. */
@@ -319,18 +319,18 @@ public final class PodConditions implements OwnPod {
      * Updates the condition of one lock after its state has changed. The other locks are not read. A lost quorum causes
      * one call per lock, so reading all locks in each call would have quadratic cost.
      */
-    public synchronized void onChange(String lock) {
-        sendOrSchedule(Set.of(lock));
+    public synchronized void onLockChanged(String lock) {
+        sendOrSchedulePatch(Set.of(lock));
     }
 
     /** Reads the state of all locks, and sends a patch if one is due. Otherwise it sets a timer for the next one. */
-    synchronized void sendOrSchedule() {
-        sendOrSchedule(conditionSuppliers.keySet());
+    synchronized void sendOrSchedulePatch() {
+        sendOrSchedulePatch(conditionSuppliersByLock.keySet());
     }
 
-    private void sendOrSchedule(Set<String> changed) {
-        timer.cancel();
-        if (!isStarted || readers.isPodGone() || (stopped.isDone() && !mustSend)) {
+    private void sendOrSchedulePatch(Set<String> changed) {
+        nextPatchTimer.cancel();
+        if (!isStarted || readers.isPodGone() || (finalPatchResult.isDone() && !mustPatchEvenIfUnchanged)) {
             return;
         }
         changed.forEach(this::refreshDesiredCondition);
@@ -348,45 +348,45 @@ public final class PodConditions implements OwnPod {
             resync(now);
         }
         long due = Math.min(nextPatchAtNanos(now), nextResyncAtNanos);
-        if (isCpuStarved && !mustSend) {
+        if (isCpuStarved && !mustPatchEvenIfUnchanged) {
             due = Math.max(due, lastResponseAtNanos + MIN_PATCH_INTERVAL_WHILE_STARVED.toNanos());
         }
         if (due <= now) {
             send();
         } else {
-            timer = environment.after(due - now, this::sendOrSchedule);
+            nextPatchTimer = environment.after(due - now, this::sendOrSchedulePatch);
         }
     }
 
     private void refreshDesiredCondition(String lock) {
-        Supplier<PodCondition> source = Objects.requireNonNull(conditionSuppliers.get(lock));
+        Supplier<PodCondition> source = Objects.requireNonNull(conditionSuppliersByLock.get(lock));
         PodCondition current = isStopping ? source.get().forShutdown() : source.get();
-        PodCondition before = desiredConditions.put(lock, current);
+        PodCondition before = desiredConditionsByLock.put(lock, current);
         if (before == null || before.held() != current.held()) {
-            lastTransitionTimes.put(lock, wallClock.instant());
+            lastTransitionTimesByLock.put(lock, wallClock.instant());
             retryAtNanos = 0; // A change of the holder skips the backoff.
         }
     }
 
     private boolean isNoLongerHeld(PodCondition condition) {
-        PodCondition current = desiredConditions.get(condition.lock());
+        PodCondition current = desiredConditionsByLock.get(condition.lock());
         return condition.held() && current != null && !current.held();
     }
 
     private void resync(long now) {
         nextResyncAtNanos = now + RESYNC_INTERVAL.toNanos();
         boolean isAnythingHeld =
-                desiredConditions.values().stream().anyMatch(PodCondition::held) || holdsKeys.getAsBoolean();
-        if (needsResend || isAnythingHeld || applicationDownSinceNanos != NEVER) {
-            needsResend = false;
-            mustSend = true;
-            appliedConditions.clear();
+                desiredConditionsByLock.values().stream().anyMatch(PodCondition::held) || holdsMutexKeys.getAsBoolean();
+        if (mustResendAllAtNextResync || isAnythingHeld || applicationDownSinceNanos != NEVER) {
+            mustResendAllAtNextResync = false;
+            mustPatchEvenIfUnchanged = true;
+            appliedConditionsByLock.clear();
         }
     }
 
     private long nextPatchAtNanos(long now) {
         List<PodCondition> changes = changedConditions();
-        if (mustSend || changes.stream().anyMatch(this::isUrgentChange)) {
+        if (mustPatchEvenIfUnchanged || changes.stream().anyMatch(this::isUrgentChange)) {
             return retryAtNanos;
         }
         if (changes.isEmpty()) {
@@ -400,13 +400,13 @@ public final class PodConditions implements OwnPod {
     }
 
     private List<PodCondition> changedConditions() {
-        List<PodCondition> changes = new ArrayList<>(desiredConditions.values());
-        changes.removeIf(condition -> condition.equals(appliedConditions.get(condition.lock())));
+        List<PodCondition> changes = new ArrayList<>(desiredConditionsByLock.values());
+        changes.removeIf(condition -> condition.equals(appliedConditionsByLock.get(condition.lock())));
         return changes;
     }
 
     private boolean isUrgentChange(PodCondition condition) {
-        PodCondition known = appliedConditions.get(condition.lock());
+        PodCondition known = appliedConditionsByLock.get(condition.lock());
         return known == null || (condition.shards() == null && (known.held() || condition.held()));
     }
 
@@ -419,18 +419,18 @@ public final class PodConditions implements OwnPod {
     }
 
     private void send() {
-        conditionSuppliers.keySet().forEach(this::refreshDesiredCondition);
+        conditionSuppliersByLock.keySet().forEach(this::refreshDesiredCondition);
         List<PodCondition> changes = changedConditions();
         JsonArray json = new JsonArray();
         JsonObject annotations = new JsonObject();
         for (PodCondition condition : changes) {
-            json.add(condition.toJson(lastTransitionTimes.getOrDefault(condition.lock(), Instant.EPOCH)));
+            json.add(condition.toJson(lastTransitionTimesByLock.getOrDefault(condition.lock(), Instant.EPOCH)));
             annotations.put(condition.annotationName(), condition.annotationValue());
         }
-        if (pendingMayStartValue != null) {
-            annotations.put(PodContract.MAY_START_ANNOTATION, pendingMayStartValue);
+        if (pendingMayStartAnnotation != null) {
+            annotations.put(PodContract.MAY_START_ANNOTATION, pendingMayStartAnnotation);
         }
-        mustSend = false;
+        mustPatchEvenIfUnchanged = false;
         debouncedPatchAtNanos = NEVER;
         readers.onRequestSent();
         JsonObject allowed = deniedAnnotations.withoutDenied(annotations);
@@ -442,23 +442,23 @@ public final class PodConditions implements OwnPod {
     private synchronized void onPatchResult(InFlightPatch request, PatchResult result) {
         inFlightPatch = null;
         lastResponseAtNanos = elapsedNanos();
-        request.conditions.forEach(condition -> appliedConditions.remove(condition.lock()));
+        request.conditions.forEach(condition -> appliedConditionsByLock.remove(condition.lock()));
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
                 if (Objects.equals(
-                        pendingMayStartValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
-                    pendingMayStartValue = null;
+                        pendingMayStartAnnotation, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                    pendingMayStartAnnotation = null;
                 }
                 readers.onResponse(pod);
-                request.conditions.forEach(condition -> appliedConditions.put(condition.lock(), condition));
-                backoff = INITIAL_BACKOFF;
-                if (!loggedFailureStatuses.isEmpty()) {
-                    loggedFailureStatuses.clear();
+                request.conditions.forEach(condition -> appliedConditionsByLock.put(condition.lock(), condition));
+                retryBackoff = INITIAL_BACKOFF;
+                if (!loggedHttpErrorStatuses.isEmpty()) {
+                    loggedHttpErrorStatuses.clear();
                     log.atInfo().log("pod condition is patched again");
                 }
                 updateApplicationState(applicationState);
                 if (request.isFinalPatch) {
-                    stopped.complete(applicationState.hasEnded());
+                    finalPatchResult.complete(applicationState.hasStoppedForGood());
                 }
             }
             case PatchResult.Failed failed
@@ -466,20 +466,20 @@ public final class PodConditions implements OwnPod {
                 log.atInfo()
                         .addKeyValue("reason", failed.reason())
                         .log("a policy, maybe of an older version, denies annotations; sending only the pod condition");
-                mustSend = true;
+                mustPatchEvenIfUnchanged = true;
             }
             case PatchResult.Failed(int status, String reason, boolean mayHaveChanged) -> {
                 failedRequestCount++;
-                if (loggedFailureStatuses.add(status)) {
+                if (loggedHttpErrorStatuses.add(status)) {
                     log.atWarn()
                             .addKeyValue("status", status == PatchResult.NO_HTTP_STATUS ? "none" : status)
                             .addKeyValue("reason", reason)
                             .log("pod condition cannot be patched; trying again");
                 }
-                mustSend = true;
-                retryAtNanos = elapsedNanos() + jitteredNanos(backoff);
-                Duration twice = backoff.multipliedBy(2);
-                backoff = twice.compareTo(MAX_BACKOFF) < 0 ? twice : MAX_BACKOFF;
+                mustPatchEvenIfUnchanged = true;
+                retryAtNanos = elapsedNanos() + jitteredNanos(retryBackoff);
+                Duration twice = retryBackoff.multipliedBy(2);
+                retryBackoff = twice.compareTo(MAX_BACKOFF) < 0 ? twice : MAX_BACKOFF;
                 if (mayHaveChanged) {
                     scheduleResend();
                 }
@@ -489,7 +489,7 @@ public final class PodConditions implements OwnPod {
                 }
             }
             case PatchResult.Abandoned _ -> {
-                mustSend |= readers.hasReadsAwaitingResponse();
+                mustPatchEvenIfUnchanged |= readers.hasReadsAwaitingResponse();
                 scheduleResend();
             }
             case PatchResult.PodGone(int status, String reason) -> {
@@ -498,14 +498,14 @@ public final class PodConditions implements OwnPod {
                         .addKeyValue("reason", reason)
                         .log("pod not found in the API server; its conditions are no longer updated");
                 readers.onPodGone();
-                stopped.complete(false);
+                finalPatchResult.complete(false);
             }
         }
-        sendOrSchedule();
+        sendOrSchedulePatch();
     }
 
     private void scheduleResend() {
-        needsResend = true;
+        mustResendAllAtNextResync = true;
         nextResyncAtNanos = elapsedNanos() + RESEND_AFTER_TIMEOUT_DELAY.toNanos();
     }
 
@@ -523,7 +523,7 @@ public final class PodConditions implements OwnPod {
         }
         if (isDownNow && !isApplicationDown) {
             nextResyncAtNanos =
-                    Math.min(nextResyncAtNanos, now + RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
+                    Math.min(nextResyncAtNanos, now + APPLICATION_RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
         }
         if (isDownNow || isApplicationDown) {
             environment.after(0, () -> applicationRunningListener.accept(!isDownNow));

@@ -47,13 +47,13 @@ final class PodStatusClient {
      * The length to which the API server's error message is truncated. The message starts with the pod's name. Even
      * with the longest name, this leaves room for the text that identifies a denial by an admission policy.
      */
-    private static final int MAX_REASON_CHARS = 600;
+    private static final int MAX_ERROR_MESSAGE_CHARS = 600;
 
     private final Cluster.Pod pod;
     private final Vertx vertx;
     private final Context context;
     private final HttpClient client;
-    private final RequestOptions options;
+    private final RequestOptions patchRequestOptions;
 
     /**
      * Whether the TLS handshake offers only the key exchange group X25519. By default, Java also computes a P-256 key,
@@ -75,7 +75,7 @@ final class PodStatusClient {
                         .setConnectTimeout((int) REQUEST_TIMEOUT.toMillis()),
                 new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int)
                         POOL_CLEANUP_INTERVAL.toMillis()));
-        this.options = new RequestOptions()
+        this.patchRequestOptions = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
                 .setHost(bracketIfIpv6(pod.apiHost()))
                 .setPort(pod.apiPort())
@@ -105,27 +105,27 @@ final class PodStatusClient {
                 .put("metadata", annotations.isEmpty() ? metadata : metadata.put("annotations", annotations))
                 .put("status", conditions.isEmpty() ? new JsonObject() : new JsonObject().put("conditions", conditions))
                 .toBuffer();
-        CompletableFuture<PatchResult> answer = new CompletableFuture<>();
+        CompletableFuture<PatchResult> result = new CompletableFuture<>();
         try {
             context.runOnContext(_ -> {
                 long timer = vertx.setTimer(
                         REQUEST_TIMEOUT.toMillis(),
-                        _ -> answer.complete(new PatchResult.Failed(
+                        _ -> result.complete(new PatchResult.Failed(
                                 PatchResult.NO_HTTP_STATUS,
                                 "no answer within " + REQUEST_TIMEOUT.toSeconds() + " s",
                                 true)));
-                answer.thenRun(() -> vertx.cancelTimer(timer));
+                result.thenRun(() -> vertx.cancelTimer(timer));
                 openRequest()
                         .recover(this::retryWithAllKeyExchangeGroups)
-                        .onSuccess(request -> send(request, body, answer))
-                        .onFailure(failure -> answer.complete(
+                        .onSuccess(request -> send(request, body, result))
+                        .onFailure(failure -> result.complete(
                                 new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), false)));
             });
         } catch (RejectedExecutionException _) {
             // The event loop has shut down, because the process is exiting. The future stays incomplete, so no further
             // request follows.
         }
-        return answer;
+        return result;
     }
 
     /**
@@ -142,7 +142,7 @@ final class PodStatusClient {
             if (offersOnlyX25519) {
                 tls.addKeyExchangeGroup("x25519");
             }
-            return client.request(new RequestOptions(options)
+            return client.request(new RequestOptions(patchRequestOptions)
                     .setSslOptions(tls)
                     .putHeader("Authorization", "Bearer " + token.toString().strip()));
         });
@@ -169,10 +169,10 @@ final class PodStatusClient {
         return vertx.fileSystem().readFile(file.toString());
     }
 
-    private static void send(HttpClientRequest request, Buffer body, CompletableFuture<PatchResult> answer) {
+    private static void send(HttpClientRequest request, Buffer body, CompletableFuture<PatchResult> result) {
         // The result already reports the failure. Without this handler, Vert.x would log it too.
         request.exceptionHandler(_ -> {});
-        if (answer.isDone()) {
+        if (result.isDone()) {
             request.reset();
             return;
         }
@@ -180,10 +180,10 @@ final class PodStatusClient {
                 .compose(response -> response.body()
                         .map(text -> parseResponse(
                                 response.statusCode(), Optional.ofNullable(response.getHeader("Date")), text)));
-        received.onSuccess(answer::complete)
+        received.onSuccess(result::complete)
                 .onFailure(failure ->
-                        answer.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), true)));
-        answer.thenRun(() -> {
+                        result.complete(new PatchResult.Failed(PatchResult.NO_HTTP_STATUS, describe(failure), true)));
+        result.thenRun(() -> {
             if (!received.isComplete()) {
                 request.reset();
             }
@@ -204,7 +204,7 @@ final class PodStatusClient {
             return new PatchResult.Patched(ApplicationState.of(json, date), PodView.of(json, date));
         }
         String message = json.getString("message", "");
-        String reason = message.substring(0, Math.min(message.length(), MAX_REASON_CHARS));
+        String reason = message.substring(0, Math.min(message.length(), MAX_ERROR_MESSAGE_CHARS));
         boolean isGone = switch (status) {
             // A proxy in front of the API server may also return 404, but only the API server sets the reason NotFound.
             case 404 -> "NotFound".equals(json.getString("reason"));

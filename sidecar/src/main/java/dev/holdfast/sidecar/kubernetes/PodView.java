@@ -12,18 +12,18 @@ import java.util.Optional;
  * @param isReady whether all containers are ready, regardless of readiness gates
  * @param hasCreatedContainer whether the kubelet has ever created one of the application's containers
  * @param sidecarImage the sidecar's image in the pod spec; empty if there is none
- * @param canResumeLeases false if an annotation marks that image as unable to resume saved leases
+ * @param canSidecarImageResumeLeases false if an annotation marks that image as unable to resume saved leases
  * @param sidecarRestartCount how often the kubelet has restarted the sidecar
  */
 public record PodView(
-        ContainersPhase containers,
+        ContainersPhase containersPhase,
         boolean isReady,
         boolean hasCreatedContainer,
         TerminationState terminationState,
         String sidecarImage,
-        boolean canResumeLeases,
+        boolean canSidecarImageResumeLeases,
         int sidecarRestartCount,
-        ContainerRestarts restarts,
+        ContainerRestarts containerRestarts,
         ContainerCreationGate creationGate) {
 
     /** The snapshot that stands for a pod that no longer exists. */
@@ -61,7 +61,7 @@ public record PodView(
          * A failing startup probe blocks container creation. The sidecar is the last init container, so after a sidecar
          * restart the kubelet creates no container until that probe passes.
          */
-        FOLLOWS_PROBE,
+        WAITS_FOR_STARTUP_PROBE,
         /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently allows it. */
         ALLOWED,
         /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently blocks it. */
@@ -127,7 +127,7 @@ public record PodView(
             return mayStart.isEmpty() ? ContainerCreationGate.BLOCKED : ContainerCreationGate.ALLOWED;
         }
         return !names.isEmpty() && names.getLast().equals(SIDECAR_CONTAINER_NAME)
-                ? ContainerCreationGate.FOLLOWS_PROBE
+                ? ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
                 : ContainerCreationGate.UNSTOPPABLE;
     }
 

@@ -100,7 +100,7 @@ final class PodPriorityWatch implements PodWatch {
         }
         hasRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME.toNanos();
         if (containerState == ContainersPhase.FAILING) {
-            containerState = ContainersPhase.NEW;
+            containerState = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;
             schedulePodRead();
         }
@@ -124,7 +124,7 @@ final class PodPriorityWatch implements PodWatch {
         if (containerState == ContainersPhase.STEADY) {
             podReadDelay = INITIAL_POD_READ_DELAY;
         }
-        containerState = view.containers();
+        containerState = view.containersPhase();
         if (containerState == ContainersPhase.FAILING) {
             hasRecentlyFailed = true;
             isKnownToWork = false;
@@ -193,7 +193,7 @@ final class PodPriorityWatch implements PodWatch {
      * terminating pod keeps its locks, because its application may need them to finish.
      */
     private void yieldLocksIfNotWorking() {
-        boolean isGracePeriodOver = containerState != ContainersPhase.NEW
+        boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
                 && HOLDER_CHECK_INTERVAL.multipliedBy(checksWhileHolding).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
         if (heldLockCount > 0
                 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {

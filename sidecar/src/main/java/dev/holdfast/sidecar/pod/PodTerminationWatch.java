@@ -133,10 +133,10 @@ public final class PodTerminationWatch {
 
     private synchronized void onPodUpdate(PodView view) {
         fate = view.terminationState();
-        haveContainersFinished = view.containers() == ContainersPhase.FINISHED;
+        haveContainersFinished = view.containersPhase() == ContainersPhase.FINISHED;
         initialSidecarImage = initialSidecarImage == null ? view.sidecarImage() : initialSidecarImage;
         hasNewImage = !view.sidecarImage().equals(initialSidecarImage);
-        isSidecarReplaced = fate instanceof TerminationState.NotTerminating && hasNewImage && view.canResumeLeases();
+        isSidecarReplaced = fate instanceof TerminationState.NotTerminating && hasNewImage && view.canSidecarImageResumeLeases();
         Duration timeFromPreStopToKill = switch (fate) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
                 grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_HOOK_OVERRUN : MAX_KILL_DELAY);

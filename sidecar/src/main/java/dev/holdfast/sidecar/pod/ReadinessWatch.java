@@ -56,7 +56,7 @@ public final class ReadinessWatch {
         podReadTimer.cancel();
         hasBeenReady = view.isReady();
         onReadiness.accept(hasBeenReady);
-        if (view.containers() == ContainersPhase.STEADY
+        if (view.containersPhase() == ContainersPhase.STEADY
                 && podReadCount < MAX_POD_READS
                 && isReadinessAwaited.getAsBoolean()) {
             podReadTimer = environment.after(

@@ -210,7 +210,7 @@ final class UnstartedHolderWatch implements PodWatch {
      */
     private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
         restartCountAtRequest = OptionalInt.empty();
-        boolean isStopped = containerCreationGate == ContainerCreationGate.FOLLOWS_PROBE
+        boolean isStopped = containerCreationGate == ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
                 || (containerCreationGate == ContainerCreationGate.BLOCKED && wasStartBlockedAtLaunch);
         if (!restartMarkerFile.toFile().delete() || wasContainerCreated || !isStopped) {
             isFailingStartupProbe = false;
@@ -222,7 +222,7 @@ final class UnstartedHolderWatch implements PodWatch {
 
     private void requestRestartIfStuck(PodView view) {
         Tick now = environment.now();
-        if (view.containers() != ContainersPhase.FAILING || !locks.isAnyHeld()) {
+        if (view.containersPhase() != ContainersPhase.FAILING || !locks.isAnyHeld()) {
             failingSince = null;
             return;
         }
@@ -243,7 +243,7 @@ final class UnstartedHolderWatch implements PodWatch {
     private synchronized void requestRestart(PodView view) {
         try {
             Files.writeString(restartMarkerFile, Integer.toString(view.sidecarRestartCount()));
-            if (!wasContainerCreated && view.creationGate() != ContainerCreationGate.FOLLOWS_PROBE) {
+            if (!wasContainerCreated && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
                 pod.setStartAllowed(false);
             }
             hasRequestedRestart |= !wasContainerCreated;

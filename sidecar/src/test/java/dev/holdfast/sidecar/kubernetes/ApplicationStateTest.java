@@ -48,7 +48,7 @@ class ApplicationStateTest {
         JsonObject pod = pod(RUNNING);
         pod.getJsonObject("metadata").put("deletionTimestamp", deletion);
 
-        assertThat(ApplicationState.of(pod, Optional.of(date)).hasEnded()).isEqualTo(hasEnded);
+        assertThat(ApplicationState.of(pod, Optional.of(date)).hasStoppedForGood()).isEqualTo(hasEnded);
     }
 
     @Test
@@ -59,7 +59,7 @@ class ApplicationStateTest {
 
     @Test
     void containersOfAFinishedJobHaveEnded() {
-        assertThat(of(pod(TERMINATED, TERMINATED)).hasEnded()).isTrue();
+        assertThat(of(pod(TERMINATED, TERMINATED)).hasStoppedForGood()).isTrue();
     }
 
     @Test

@@ -77,7 +77,7 @@ class PodConditionsOnApiServerTest {
 
     private void become(PodCondition next) {
         condition = next;
-        conditions.sendOrSchedule();
+        conditions.sendOrSchedulePatch();
     }
 
     private void awaitCondition(String expected) {

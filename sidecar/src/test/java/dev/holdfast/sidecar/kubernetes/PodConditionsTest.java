@@ -73,7 +73,7 @@ class PodConditionsTest {
 
     private void become(PodCondition next) {
         condition = next;
-        conditions.onChange("payments");
+        conditions.onLockChanged("payments");
     }
 
     @Test
@@ -114,7 +114,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
 
         flags.add(Flag.WITHOUT_WORKER);
-        conditions.onChange("payments");
+        conditions.onLockChanged("payments");
         time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
 
         assertThat(pod.last().held()).isTrue();
@@ -125,7 +125,7 @@ class PodConditionsTest {
 
         pod.answer(PATCHED);
         flags.clear();
-        conditions.onChange("payments");
+        conditions.onLockChanged("payments");
         time.advance(PodConditions.MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);
@@ -241,7 +241,7 @@ class PodConditionsTest {
         reads.set(0);
 
         token.set(2);
-        locks.forEach(conditions::onChange);
+        locks.forEach(conditions::onLockChanged);
 
         assertThat(reads).hasValue(2 * locks.size());
         assertThat(pod.onlyPatch().json()).hasSameSizeAs(locks);
@@ -251,7 +251,7 @@ class PodConditionsTest {
     void onlyChangesAreSent() {
         start();
         pod.answer(PATCHED);
-        conditions.sendOrSchedule();
+        conditions.sendOrSchedulePatch();
         assertThat(pod.patches).hasSize(1);
         become(holds(7));
         assertThat(pod.last()).isEqualTo(holds(7));
@@ -436,7 +436,7 @@ class PodConditionsTest {
         assertThat(running).containsExactly(false);
         pod.answer(patched(new ApplicationState(false, true, true)));
         pod.patches.clear();
-        time.advance(PodConditions.RESTART_CHECK_DELAY);
+        time.advance(PodConditions.APPLICATION_RESTART_CHECK_DELAY);
         assertThat(pod.patches).hasSize(1);
         pod.answer(PATCHED);
         time.advance(Duration.ZERO);
@@ -451,7 +451,7 @@ class PodConditionsTest {
         start();
         become(holds(7));
         pod.answer(patched(new ApplicationState(false, true, true)));
-        time.advance(PodConditions.RESTART_CHECK_DELAY);
+        time.advance(PodConditions.APPLICATION_RESTART_CHECK_DELAY);
         pod.answer(DOWN);
         time.advance(Duration.ZERO);
         assertThat(running).doesNotContain(true);

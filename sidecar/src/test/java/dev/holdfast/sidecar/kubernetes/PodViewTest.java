@@ -65,7 +65,7 @@ class PodViewTest {
 
         PodView view = view("{'status':{'containerStatuses':[" + statuses + "]}}");
 
-        assertThat(view.containers()).isEqualTo(expected);
+        assertThat(view.containersPhase()).isEqualTo(expected);
         assertThat(view.hasCreatedContainer()).isEqualTo(isCreated);
     }
 
@@ -99,7 +99,7 @@ class PodViewTest {
         PodView view = view("{'spec':{'restartPolicy':'" + policy + "'},'status':{'containerStatuses':["
                 + STATUSES.get(status) + "]}}");
 
-        assertThat(view.containers() == ContainersPhase.FINISHED).isEqualTo(haveFinished);
+        assertThat(view.containersPhase() == ContainersPhase.FINISHED).isEqualTo(haveFinished);
     }
 
     @ParameterizedTest
@@ -138,7 +138,7 @@ class PodViewTest {
         PodView view = view("{'metadata':{'annotations':{'holdfast.dev/cannot-resume':'old'}},"
                 + "'spec':{'initContainers':[{'name':'holdfast','image':'" + image + "'}]}}");
 
-        assertThat(view.canResumeLeases()).isEqualTo(canResume);
+        assertThat(view.canSidecarImageResumeLeases()).isEqualTo(canResume);
     }
 
     @Test

@@ -45,7 +45,7 @@ class PodPriorityWatchTest {
     @Test
     void applicationThatNeverCallsWorksOnceItRunsSteadilyAndThenTheReadsEnd() {
         show(ContainersPhase.WAITING);
-        pod.containersPhase = ContainersPhase.NEW;
+        pod.containersPhase = ContainersPhase.JUST_STARTED;
         time.advance(ofSeconds(10));
         assertThat(standings).containsExactly(Standing.STARTING);
         pod.containersPhase = ContainersPhase.STEADY;
@@ -123,7 +123,7 @@ class PodPriorityWatchTest {
         podPriorityWatch.onLockHeldChanged(true);
         show(ContainersPhase.WAITING);
         time.advance(ofSeconds(5));
-        pod.containersPhase = ContainersPhase.NEW;
+        pod.containersPhase = ContainersPhase.JUST_STARTED;
         time.advance(ofSeconds(10));
         pod.containersPhase = ContainersPhase.STEADY;
         time.advance(ofMinutes(1));
@@ -139,7 +139,7 @@ class PodPriorityWatchTest {
 
         show(ContainersPhase.WAITING);
         time.advance(ofSeconds(3));
-        show(ContainersPhase.NEW);
+        show(ContainersPhase.JUST_STARTED);
 
         assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
         assertThat(offers).isZero();

@@ -33,7 +33,7 @@ class UnstartedHolderWatchTest {
         boolean isHeld = true;
 
         Sidecar(int restarts) {
-            this(restarts, ContainerCreationGate.FOLLOWS_PROBE, false);
+            this(restarts, ContainerCreationGate.WAITS_FOR_STARTUP_PROBE, false);
         }
 
         Sidecar(int restarts, ContainerCreationGate containerCreationGate, boolean startedBlocked) {

@@ -26,7 +26,7 @@ final class FakePod implements OwnPod {
     boolean isReady;
     boolean isCreated = true;
     int sidecarRestarts;
-    PodView.ContainerCreationGate containerCreationGate = PodView.ContainerCreationGate.FOLLOWS_PROBE;
+    PodView.ContainerCreationGate containerCreationGate = PodView.ContainerCreationGate.WAITS_FOR_STARTUP_PROBE;
     boolean isResponsive = true;
     int reads;
 
