@@ -59,7 +59,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
         long shards = 0;
         for (ServedLock lock : all) {
             long resumed = lock.resumeSavedLeases();
-            metrics.recordResumed(lock.name(), resumed);
+            metrics.recordResumedLeases(lock.name(), resumed);
             switch (lock) {
                 case ServedLeader _ when resumed > 0 -> resumedLeaderLocks.add(lock.name());
                 case ServedLeader _ -> {}

@@ -24,17 +24,17 @@ final class LeaseMetrics {
     // Histogram buckets, in seconds. There are few, because each bucket is a time series.
 
     /** Buckets for Redis latency, ranging from a round trip on one host to the longest request timeout. */
-    private static final double[] ROUND_TRIP_BUCKETS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
+    private static final double[] REDIS_ROUND_TRIP_SECONDS_BUCKETS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
 
-    private static final double[] HANDOVER_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
+    private static final double[] HANDOVER_SECONDS_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
 
     /** Buckets for acquisition time, ranging from a free lock to waiting an hour for another holder. */
-    private static final double[] WAIT_BUCKETS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
+    private static final double[] ACQUIRE_WAIT_SECONDS_BUCKETS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
 
     /** Buckets for hold time, ranging from a short critical section to a leader that holds the lock for a week. */
-    private static final double[] HOLD_BUCKETS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
+    private static final double[] HOLD_SECONDS_BUCKETS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
 
-    private final Gauge waiters;
+    private final Gauge queuedWaiters;
     private final Counter acquisitions;
     private final Histogram waitDurations;
     private final Histogram handoverDurations;
@@ -43,52 +43,52 @@ final class LeaseMetrics {
     private final Counter endedLeases;
     private final Counter resumedLeases;
     private final Histogram holdDurations;
-    private final Counter nodeResponses;
-    private final Histogram nodeRoundTripTimes;
+    private final Counter redisNodeResponses;
+    private final Histogram redisNodeRoundTripTimes;
 
     LeaseMetrics(MetricRegistry registry) {
-        waiters = registry.gauge(
+        queuedWaiters = registry.gauge(
                 "holdfast_lock_waiters", "Places of this pod in the queues for the lock, one for each slot", "lock");
         acquisitions = registry.counter(
                 "holdfast_lock_acquisitions_total", "Ended acquisitions, by outcome", "lock", "outcome");
         waitDurations = registry.histogram(
                 "holdfast_lock_wait_duration_seconds",
                 "How long successful acquisitions took, including all waiting",
-                WAIT_BUCKETS,
+                ACQUIRE_WAIT_SECONDS_BUCKETS,
                 "lock");
         handoverDurations = registry.histogram(
                 "holdfast_lock_handover_duration_seconds",
                 "Time from when a waiter observes the release until it holds the lock",
-                HANDOVER_BUCKETS,
+                HANDOVER_SECONDS_BUCKETS,
                 "lock");
         renewals = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
         renewalLatencies = registry.histogram(
                 "holdfast_lock_renewal_duration_seconds",
                 "How long a quorum of Redis nodes took to renew a lease",
-                ROUND_TRIP_BUCKETS,
+                REDIS_ROUND_TRIP_SECONDS_BUCKETS,
                 "lock");
         endedLeases = registry.counter("holdfast_lock_leases_ended_total", "Ended leases, by reason", "lock", "reason");
         resumedLeases = registry.counter(
                 "holdfast_lock_leases_resumed_total", "Leases of an earlier process that this one resumed", "lock");
         holdDurations = registry.histogram(
-                "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLD_BUCKETS, "lock");
-        nodeResponses = registry.counter(
+                "holdfast_lock_hold_duration_seconds", "How long ended leases were held", HOLD_SECONDS_BUCKETS, "lock");
+        redisNodeResponses = registry.counter(
                 "holdfast_node_answers_total",
                 "Answers of Redis nodes to this pod's requests; unreachable: an error, or no answer in time",
                 "node_set",
                 "node",
                 "answer");
-        nodeRoundTripTimes = registry.histogram(
+        redisNodeRoundTripTimes = registry.histogram(
                 "holdfast_node_round_trip_seconds",
                 "How long Redis nodes took to renew leases and to report their status",
-                ROUND_TRIP_BUCKETS,
+                REDIS_ROUND_TRIP_SECONDS_BUCKETS,
                 "node_set",
                 "node");
     }
 
     /** Creates a lock's series with the value 0, so that they exist before the first event. */
     void initLockSeries(String lock) {
-        waiters.initLabelValues(lock);
+        queuedWaiters.initLabelValues(lock);
         resumedLeases.initLabelValues(lock);
         List.of(waitDurations, handoverDurations, renewalLatencies, holdDurations)
                 .forEach(times -> times.initLabelValues(lock));
@@ -107,7 +107,7 @@ final class LeaseMetrics {
         endedLeases.labelValues(key.lock(), why.label()).inc();
     }
 
-    void recordResumed(String lock, long leases) {
+    void recordResumedLeases(String lock, long leases) {
         resumedLeases.labelValues(baseLockName(lock)).inc(leases);
     }
 
@@ -115,9 +115,9 @@ final class LeaseMetrics {
     RedlockObserver createObserver(String nodeSet, int size) {
         for (int nodeIndex = 0; nodeIndex < size; nodeIndex++) {
             String node = Integer.toString(nodeIndex);
-            nodeRoundTripTimes.initLabelValues(nodeSet, node);
+            redisNodeRoundTripTimes.initLabelValues(nodeSet, node);
             List.of("granted", "held", "outdated", "no-vote", "unreachable", "read")
-                    .forEach(answer -> nodeResponses.initLabelValues(nodeSet, node, answer));
+                    .forEach(answer -> redisNodeResponses.initLabelValues(nodeSet, node, answer));
         }
         return new NodeSetObserver(nodeSet);
     }
@@ -138,12 +138,12 @@ final class LeaseMetrics {
 
         @Override
         public void joinedQueue(String name) {
-            waiters.labelValues(baseLockName(name)).inc();
+            queuedWaiters.labelValues(baseLockName(name)).inc();
         }
 
         @Override
         public void leftQueue(String name) {
-            waiters.labelValues(baseLockName(name)).dec();
+            queuedWaiters.labelValues(baseLockName(name)).dec();
         }
 
         @Override
@@ -208,10 +208,10 @@ final class LeaseMetrics {
                 case Reply.Unreachable _ -> "unreachable";
                 case Reply.Observed _, Reply.Admitted _ -> "read";
             };
-            nodeResponses.labelValues(nodeSet, node, answer).inc();
+            redisNodeResponses.labelValues(nodeSet, node, answer).inc();
             boolean isRegular = request instanceof Request.Renew || request instanceof Request.Status;
             if (isRegular && !(reply instanceof Reply.Unreachable)) {
-                nodeRoundTripTimes.labelValues(nodeSet, node).observe(durationNanos / NANOS_PER_SECOND);
+                redisNodeRoundTripTimes.labelValues(nodeSet, node).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
     }

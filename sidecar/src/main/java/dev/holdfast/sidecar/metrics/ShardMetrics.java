@@ -22,7 +22,7 @@ final class ShardMetrics {
 
     private final List<Shards> locks = new CopyOnWriteArrayList<>();
     private final Counter acquisitions;
-    private final Counter abandonments;
+    private final Counter involuntaryShardLosses;
 
     ShardMetrics(MetricRegistry registry) {
         registry.gauge(
@@ -53,7 +53,7 @@ final class ShardMetrics {
                 "shard");
         acquisitions = registry.counter(
                 "holdfast_shard_acquisitions_total", "How often this pod became the shard's owner", "lock", "shard");
-        abandonments = registry.counter(
+        involuntaryShardLosses = registry.counter(
                 "holdfast_shard_abandonments_total",
                 "How often the shard left this pod because its application stopped asking, or its lease was lost",
                 "lock",
@@ -64,7 +64,7 @@ final class ShardMetrics {
         locks.add(lock);
         lock.forEachElection((election, shard) -> {
             CounterDataPoint acquired = acquisitions.labelValues(lock.lock(), Integer.toString(shard));
-            CounterDataPoint abandoned = abandonments.labelValues(lock.lock(), Integer.toString(shard));
+            CounterDataPoint abandoned = involuntaryShardLosses.labelValues(lock.lock(), Integer.toString(shard));
             election.observe(event -> {
                 if (event instanceof ElectionEvent.Acquired) {
                     acquired.inc();

@@ -140,8 +140,8 @@ public final class SidecarMetrics {
     }
 
     /** Counts the leases of a lock, or of its keys or shards, that this process resumed at its start. */
-    public void recordResumed(String lock, long count) {
-        leaseMetrics.recordResumed(lock, count);
+    public void recordResumedLeases(String lock, long count) {
+        leaseMetrics.recordResumedLeases(lock, count);
     }
 
     /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */

@@ -70,7 +70,7 @@ class ShardMetricsTest {
             // The alerts about Leader locks read these.
             assertThat(values("holdfast_lock_held")).isEmpty();
             assertThat(values("holdfast_lock_holders")).isEmpty();
-            metrics.recordResumed("orders#2", 1);
+            metrics.recordResumedLeases("orders#2", 1);
             assertThat(metrics.scrape()).doesNotContain("orders#");
         }
     }
