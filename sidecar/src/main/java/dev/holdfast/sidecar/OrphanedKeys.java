@@ -34,7 +34,7 @@ final class OrphanedKeys {
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(POST_RESTART_GRACE_PERIOD))) {
             keysUnusedSinceRestart()
                     .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))
-                    .forEach(KeyLease::abandon);
+                    .forEach(KeyLease::releaseAsAbandoned);
         }
     }
 
@@ -53,6 +53,6 @@ final class OrphanedKeys {
     }
 
     private Instant lastUsedAt(KeyLease key) {
-        return wallClock.instant().minus(key.idleFor());
+        return wallClock.instant().minus(key.timeSinceLastUse());
     }
 }

@@ -413,7 +413,7 @@ public final class SidecarMain {
     /** Hands over the auto-renewed keys while no application container is running. */
     private void onApplicationRunningChanged(boolean runs) {
         if (!runs) {
-            keyLeaseRegistry.abandonAutoRenewedKeys();
+            keyLeaseRegistry.releaseAbandonedAutoRenewKeys();
         }
     }
 

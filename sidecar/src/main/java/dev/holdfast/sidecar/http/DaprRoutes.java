@@ -131,7 +131,7 @@ final class DaprRoutes {
      */
     void registerResumedLease(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.OWNER) {
-            registerOwner(CallerDigest.parse(lease.caller().digest()), lease);
+            registerOwner(CallerDigest.parse(lease.caller().identityHash()), lease);
         }
     }
 

@@ -73,9 +73,9 @@ final class LeaseRoutes {
             String id = call.pathParameter("leaseId");
             Optional<Grant> lease = keyLeaseRegistry.find(id);
             if (lease.isPresent()) {
-                lease.get().markAcknowledged();
+                lease.get().markAcknowledgedByCaller();
                 if (call.isFromHoldfastRun() && lease.get() instanceof KeyLease key) {
-                    key.markSupervised();
+                    key.markHeldByHoldfastRun();
                 }
                 action.accept(call, lease.get());
             } else if (KeyLeaseRegistry.isValidLeaseId(id)) {
@@ -104,7 +104,7 @@ final class LeaseRoutes {
     }
 
     private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
-        return requestParams.optionalDuration("keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_FOR);
+        return requestParams.optionalDuration("keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE);
     }
 
     /**
@@ -114,7 +114,7 @@ final class LeaseRoutes {
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.whenReady(
                 call.wasChildProcessKilled() && lease instanceof KeyLease key
-                        ? key.releaseAfterKill()
+                        ? key.releaseWithLockDelay()
                         : lease.release(keepFor),
                 release -> {
                     if (release == ReleaseResult.NOT_HELD) {
@@ -244,7 +244,7 @@ final class LeaseRoutes {
 
         @Override
         public State state(boolean willBeSent) {
-            return new State(toJson(lease, willBeSent ? lease.grantValidity() : lease.validFor()), lease.isAtRisk());
+            return new State(toJson(lease, willBeSent ? lease.grantValidity() : lease.validFor()), lease.isAtRiskOfExpiry());
         }
 
         @Override

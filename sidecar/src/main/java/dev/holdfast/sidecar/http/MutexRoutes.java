@@ -45,7 +45,7 @@ final class MutexRoutes {
         Mutex mutex = locks.mutexesByName().get(lease.lock());
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
             idempotencyCache.remember(
-                    CallerDigest.parse(lease.caller().digest()),
+                    CallerDigest.parse(lease.caller().identityHash()),
                     lease.options(),
                     CompletableFuture.completedFuture(new Outcome.Acquired(lease)),
                     mutex::now);
@@ -225,7 +225,7 @@ final class MutexRoutes {
         CompletableFuture<Outcome> outcome = handleOutcome(
                 call,
                 acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
-                        .orElse(Caller.PLAIN)),
+                        .orElse(Caller.LEASE_ID_ONLY)),
                 lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
                 refused -> call.reject(toProblem(refused, mutex)));
         id.ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
@@ -254,7 +254,7 @@ final class MutexRoutes {
                     when !lease.whenReleasedUnacknowledged().isDone() ->
                         respondWithLease(call, 200, lease, mutex, requestedAt);
                     case Outcome.Refused _,
-                            Outcome.KeyRefused _,
+                            Outcome.GroupRefused _,
                             Outcome.LimitReached _,
                             Outcome.Stopping _,
                             Outcome.Cancelled _ -> call.reject(toProblem(known.orElseThrow(), mutex));
@@ -275,11 +275,11 @@ final class MutexRoutes {
         long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {
-            lease.trackResponse().run(); // Counts as an unread response, so that a retry can acquire the key again.
+            lease.trackResponseDelivery().run(); // Counts as an unread response, so that a retry can acquire the key again.
             call.reject(leaseLostProblem());
             return;
         }
-        Runnable unread = lease.trackResponse();
+        Runnable unread = lease.trackResponseDelivery();
         UnreadResponseDetector.install(call, unread);
         call.response().putHeader(HttpHeaders.LOCATION, "/v1/leases/" + lease.id());
         JsonObject json = LeaseRoutes.addFencingTokens(new JsonObject().put("leaseId", lease.id()), lease)
@@ -289,7 +289,7 @@ final class MutexRoutes {
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromHoldfastRun()) {
-                key.markSupervised();
+                key.markHeldByHoldfastRun();
             }
         }
         call.respond(status, json).onFailure(_ -> unread.run());
@@ -347,7 +347,7 @@ final class MutexRoutes {
                 },
                 lateOutcome -> {
                     if (lateOutcome instanceof Outcome.Acquired(var lease)) {
-                        lease.trackResponse()
+                        lease.trackResponseDelivery()
                                 .run(); // Releases it, unless a retry with this requestId has delivered it.
                     }
                 });
@@ -376,7 +376,7 @@ final class MutexRoutes {
                 Problem.unavailable("the sidecar is shutting down");
             case Outcome.Cancelled _ ->
                 Problem.unavailable("the request was cancelled, or its process has let a key expire");
-            case Outcome.KeyRefused(var key, var reason) -> {
+            case Outcome.GroupRefused(var key, var reason) -> {
                 Problem problem = toProblem(new Outcome.Refused(reason), mutex);
                 if (problem.status() == 409) {
                     problem.extensions().put("key", key.text());

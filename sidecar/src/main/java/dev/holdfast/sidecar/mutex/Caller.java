@@ -6,12 +6,12 @@ import java.util.HexFormat;
  * How the caller that acquired a key identifies itself in addition to the lease id, such as by a request id or an owner
  * name. It is saved with the key, so that a restarted sidecar recognizes the caller.
  *
- * @param digest a hash of the request id or the owner name, as 32 hexadecimal digits; empty for the other kinds
+ * @param identityHash a hash of the request id or the owner name, as 32 hexadecimal digits; empty for the other kinds
  */
-public record Caller(Kind kind, String digest) {
+public record Caller(Kind kind, String identityHash) {
 
     /** A caller that refers to its key only by the lease id. */
-    public static final Caller PLAIN = new Caller(Kind.PLAIN, "");
+    public static final Caller LEASE_ID_ONLY = new Caller(Kind.PLAIN, "");
 
     /** A caller that holds its key for as long as its event stream is open. */
     public static final Caller STREAM = new Caller(Kind.STREAM, "");
@@ -23,7 +23,7 @@ public record Caller(Kind kind, String digest) {
      */
     public Caller {
         int digits = kind == Kind.REQUEST || kind == Kind.OWNER ? 32 : 0;
-        if (digest.length() != digits || !digest.chars().allMatch(HexFormat::isHexDigit)) {
+        if (identityHash.length() != digits || !identityHash.chars().allMatch(HexFormat::isHexDigit)) {
             throw new IllegalArgumentException("a caller of kind " + kind + " needs a digest of " + digits + " digits");
         }
     }

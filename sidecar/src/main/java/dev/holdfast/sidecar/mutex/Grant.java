@@ -67,13 +67,13 @@ public sealed interface Grant permits KeyLease, KeyGroup {
      * @return the callback to run if the caller disconnects without reading the response. If all responses go unread,
      *     the application cannot know of the key, and this process releases it
      */
-    Runnable trackResponse();
+    Runnable trackResponseDelivery();
 
     /**
      * Records that the application knows that it holds the key, so that a restarted sidecar keeps the key without
      * waiting for the caller to make contact.
      */
-    void markAcknowledged();
+    void markAcknowledgedByCaller();
 
     /** Releases the key because the application never learned that it was acquired. */
     void releaseUnacknowledged();

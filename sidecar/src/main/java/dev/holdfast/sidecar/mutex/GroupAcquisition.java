@@ -75,11 +75,11 @@ final class GroupAcquisition {
         if (!keyLeaseRegistry.tryAcquirePermits(keyAcquisitions.size())) {
             return CompletableFuture.completedFuture(new Outcome.LimitReached(keyLeaseRegistry.maxKeys()));
         }
-        result.whenComplete((_, _) -> submit(this::abort));
+        result.whenComplete((_, _) -> runSerially(this::abort));
         keyLeaseRegistry.rejectOnStop(result);
-        submit(() -> {
+        runSerially(() -> {
             if (!isFinished) {
-                contend(keyAcquisitions.getFirst());
+                startAcquiringKey(keyAcquisitions.getFirst());
             }
         });
         return result;
@@ -89,7 +89,7 @@ final class GroupAcquisition {
      * Runs tasks one at a time, without a monitor. A monitor could deadlock, because a call into the engine may run the
      * callbacks of other keys.
      */
-    private void submit(Runnable task) {
+    private void runSerially(Runnable task) {
         pendingTasks.add(task);
         if (unfinishedTaskCount.getAndIncrement() == 0) {
             do {
@@ -98,7 +98,7 @@ final class GroupAcquisition {
         }
     }
 
-    private void contend(KeyAcquisition keyAcquisition) {
+    private void startAcquiringKey(KeyAcquisition keyAcquisition) {
         Duration left = options.waitTimeout().minusNanos(redlock.now().leastSince(startedAt));
         currentContender =
                 redlock.contend(keyAcquisition.lock, left.isNegative() ? Duration.ZERO : left, keyAcquisition);
@@ -114,7 +114,7 @@ final class GroupAcquisition {
         } else {
             keyAcquisition.engineLease = lease;
             if (keyAcquisition.index + 1 < keyAcquisitions.size()) {
-                contend(keyAcquisitions.get(keyAcquisition.index + 1));
+                startAcquiringKey(keyAcquisitions.get(keyAcquisition.index + 1));
             } else {
                 completeGroup();
             }
@@ -126,7 +126,7 @@ final class GroupAcquisition {
      * of them, this one then waits for all their leases to expire at the same time, instead of one lease duration per
      * key.
      */
-    private void watchKeysAfter(KeyAcquisition refused) {
+    private void watchHoldersOfKeysAfter(KeyAcquisition refused) {
         if (!isWatchingRemainingKeys) {
             isWatchingRemainingKeys = true;
             keyAcquisitions.stream()
@@ -145,13 +145,13 @@ final class GroupAcquisition {
 
     private void failAcquisition(KeyAcquisition keyAcquisition, Acquisition reason) {
         abort();
-        result.complete(new Outcome.KeyRefused(keyAcquisition.key, reason));
+        result.complete(new Outcome.GroupRefused(keyAcquisition.key, reason));
     }
 
     private void completeGroup() {
         isFinished = true;
         KeyResumeState.GroupRef groupRef =
-                new KeyResumeState.GroupRef(keyLeaseRegistry.newId(), keyAcquisitions.size());
+                new KeyResumeState.GroupRef(keyLeaseRegistry.newLeaseId(), keyAcquisitions.size());
         List<KeyLease> members = new ArrayList<>();
         for (KeyAcquisition keyAcquisition : keyAcquisitions) {
             keyAcquisition.keyLease = registrar.register(
@@ -190,7 +190,7 @@ final class GroupAcquisition {
         }
     }
 
-    /** The acquisition of one key of the group. Its fields are accessed only by tasks that {@link #submit} runs. */
+    /** The acquisition of one key of the group. Its fields are accessed only by tasks that {@link #runSerially} runs. */
     private final class KeyAcquisition implements Contender.Listener {
         private final int index;
         private final Key key;
@@ -206,17 +206,17 @@ final class GroupAcquisition {
 
         @Override
         public void onResult(Acquisition acquisition) {
-            submit(() -> GroupAcquisition.this.onResult(this, acquisition));
+            runSerially(() -> GroupAcquisition.this.onResult(this, acquisition));
         }
 
         @Override
         public void onRefusal(Acquisition refusal) {
-            submit(() -> watchKeysAfter(this));
+            runSerially(() -> watchHoldersOfKeysAfter(this));
         }
 
         @Override
         public void onLease(LeaseEvent event) {
-            submit(() -> GroupAcquisition.this.onLease(this, event));
+            runSerially(() -> GroupAcquisition.this.onLease(this, event));
         }
     }
 }

@@ -135,14 +135,14 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
-    public Runnable trackResponse() {
-        List<Runnable> ifUnread = members.stream().map(KeyLease::trackResponse).toList();
+    public Runnable trackResponseDelivery() {
+        List<Runnable> ifUnread = members.stream().map(KeyLease::trackResponseDelivery).toList();
         return () -> ifUnread.forEach(Runnable::run);
     }
 
     @Override
-    public void markAcknowledged() {
-        members.forEach(KeyLease::markAcknowledged);
+    public void markAcknowledgedByCaller() {
+        members.forEach(KeyLease::markAcknowledgedByCaller);
     }
 
     @Override

@@ -41,7 +41,7 @@ public final class KeyLease implements Grant {
      * The maximum {@code keepFor}: how long a key may stay locked in Redis after its holder has released it. There is a
      * limit because nobody can unlock such a key early.
      */
-    public static final Duration MAX_KEEP_FOR = Duration.ofDays(1);
+    public static final Duration MAX_KEEP_LOCKED_AFTER_RELEASE = Duration.ofDays(1);
 
     /**
      * How long a release waits for the observers to finish. The wait lets them notify the application that it has lost
@@ -69,12 +69,12 @@ public final class KeyLease implements Grant {
     private final CompletableFuture<Void> whenEnded = new CompletableFuture<>();
     private final CompletableFuture<Void> whenReleasedUnacknowledged = new CompletableFuture<>();
     /** The number of responses about this key that the application may have read. */
-    private final AtomicInteger possiblyReadResponses = new AtomicInteger();
+    private final AtomicInteger possiblyDeliveredResponseCount = new AtomicInteger();
 
-    private volatile boolean isSupervised;
+    private volatile boolean isHeldByHoldfastRun;
     private Duration leaseDuration;
     private Tick renewedAt;
-    private Environment.@Nullable Timer deadlineTimer;
+    private Environment.@Nullable Timer renewalDeadlineTimer;
 
     /**
      * Fires {@link #RESPONSE_READ_TIMEOUT} after the last response, and then assumes that the caller has read it and
@@ -83,18 +83,18 @@ public final class KeyLease implements Grant {
     private Environment.@Nullable Timer acknowledgementTimer;
 
     private Tick lastUsedAt;
-    private boolean atRisk;
+    private boolean isAtRiskOfExpiry;
 
     /**
      * Whether the application is known to have learned that it holds this key. Always true without {@code autoRenew}.
      */
-    private boolean isAcknowledged;
+    private boolean isAcknowledgedByCaller;
 
     /**
      * Whether the key was guaranteed to the application until its renewal deadline, even beyond the current lease in
      * Redis; see {@link #grantValidityUntilDeadline}.
      */
-    private boolean isGrantedUntilDeadline;
+    private boolean isValidityGrantedUntilDeadline;
 
     private Optional<EndReason> handOverReason;
     private @Nullable EndReason endReason;
@@ -128,7 +128,7 @@ public final class KeyLease implements Grant {
         this.environment = keyLeaseRegistry.environment();
         this.renewedAt = state.renewedAt();
         this.lastUsedAt = environment.now();
-        this.isAcknowledged = state.isAcknowledged();
+        this.isAcknowledgedByCaller = state.isAcknowledgedByCaller();
         this.handOverReason = state.handOverReason();
     }
 
@@ -166,14 +166,14 @@ public final class KeyLease implements Grant {
     }
 
     /** The time since the last response about this key, or since this process resumed it. */
-    public synchronized Duration idleFor() {
+    public synchronized Duration timeSinceLastUse() {
         return Duration.ofNanos(environment.now().leastSince(lastUsedAt));
     }
 
     /**
      * Releases the key once its granted validity has ended. Call it when the process that acquired the key has died.
      */
-    public void abandon() {
+    public void releaseAsAbandoned() {
         handOver(EndReason.ABANDONED);
     }
 
@@ -194,12 +194,12 @@ public final class KeyLease implements Grant {
 
     @Override
     public synchronized Duration grantValidity() {
-        return grantValidity(timeUntilDeadline());
+        return grantValidity(timeUntilRenewalDeadline());
     }
 
     synchronized Duration grantValidity(Duration atMost) {
         lastUsedAt = environment.now();
-        Duration own = timeUntilDeadline();
+        Duration own = timeUntilRenewalDeadline();
         return endReason == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
     }
 
@@ -222,8 +222,8 @@ public final class KeyLease implements Grant {
      * @return false if the key is no longer held
      */
     public synchronized boolean grantValidityUntilDeadline() {
-        boolean isPromised = grantValidity().isPositive() && lease.promiseAll(timeUntilDeadline());
-        isGrantedUntilDeadline |= isPromised;
+        boolean isPromised = grantValidity().isPositive() && lease.promiseAll(timeUntilRenewalDeadline());
+        isValidityGrantedUntilDeadline |= isPromised;
         return isPromised;
     }
 
@@ -236,13 +236,13 @@ public final class KeyLease implements Grant {
             return Duration.ZERO;
         }
         Duration valid = lease.validFor();
-        Duration own = timeUntilDeadline();
+        Duration own = timeUntilRenewalDeadline();
         return own.compareTo(valid) < 0 ? own : valid;
     }
 
     /** Whether renewals fail and less than half of the lease is left. */
-    public synchronized boolean isAtRisk() {
-        return atRisk && endReason == null;
+    public synchronized boolean isAtRiskOfExpiry() {
+        return isAtRiskOfExpiry && endReason == null;
     }
 
     @Override
@@ -282,8 +282,8 @@ public final class KeyLease implements Grant {
         CompletableFuture<Renewal> renewal = BadRequestException.wrapValidation(() -> lease.renew(allowed));
         leaseDuration = newLeaseDuration.orElse(leaseDuration);
         renewedAt = environment.now();
-        save();
-        scheduleDeadline();
+        saveResumeState();
+        scheduleRenewalDeadline();
         return renewal;
     }
 
@@ -296,7 +296,7 @@ public final class KeyLease implements Grant {
     }
 
     /** Like {@link #release}, but the next holder waits for {@code lockDelay}. */
-    public CompletableFuture<ReleaseResult> releaseAfterKill() {
+    public CompletableFuture<ReleaseResult> releaseWithLockDelay() {
         return end(EndReason.RELEASED, false, () -> lease.release("", Departure.VANISHED));
     }
 
@@ -304,43 +304,43 @@ public final class KeyLease implements Grant {
      * Records that holdfast-run is responsible for releasing this key. If the key ends without such a release, the
      * program is assumed to have been killed, and the next holder waits for {@code lockDelay}.
      */
-    public void markSupervised() {
-        isSupervised = true;
+    public void markHeldByHoldfastRun() {
+        isHeldByHoldfastRun = true;
     }
 
     @Override
-    public Runnable trackResponse() {
-        possiblyReadResponses.incrementAndGet();
+    public Runnable trackResponseDelivery() {
+        possiblyDeliveredResponseCount.incrementAndGet();
         AtomicBoolean isUnread = new AtomicBoolean();
         scheduleAcknowledgement(isUnread);
         return () -> {
-            if (!isUnread.getAndSet(true) && possiblyReadResponses.decrementAndGet() == 0) {
+            if (!isUnread.getAndSet(true) && possiblyDeliveredResponseCount.decrementAndGet() == 0) {
                 releaseUnacknowledged();
             }
         };
     }
 
     private synchronized void scheduleAcknowledgement(AtomicBoolean isUnread) {
-        if (!isAcknowledged && endReason == null) {
+        if (!isAcknowledgedByCaller && endReason == null) {
             cancel(acknowledgementTimer);
             acknowledgementTimer = environment.after(RESPONSE_READ_TIMEOUT.toNanos(), () -> {
                 if (!isUnread.get()) {
-                    markAcknowledged();
+                    markAcknowledgedByCaller();
                 }
             });
         }
     }
 
     @Override
-    public synchronized void markAcknowledged() {
-        if (!isAcknowledged) {
-            isAcknowledged = true;
+    public synchronized void markAcknowledgedByCaller() {
+        if (!isAcknowledgedByCaller) {
+            isAcknowledgedByCaller = true;
             cancel(acknowledgementTimer);
-            save();
+            saveResumeState();
         }
     }
 
-    synchronized void save() {
+    synchronized void saveResumeState() {
         if (endReason == null) {
             lease.save(new KeyResumeState(
                             id,
@@ -349,7 +349,7 @@ public final class KeyLease implements Grant {
                             acquiredAt,
                             leaseDuration,
                             renewedAt,
-                            isAcknowledged,
+                            isAcknowledgedByCaller,
                             handOverReason,
                             group)
                     .serialize());
@@ -358,10 +358,10 @@ public final class KeyLease implements Grant {
 
     /** Continues a lease that the previous sidecar process saved, or starts its hand-over if it cannot continue. */
     void resume() {
-        possiblyReadResponses.incrementAndGet(); // The application may have read a response of the previous process.
+        possiblyDeliveredResponseCount.incrementAndGet(); // The application may have read a response of the previous process.
         Optional<EndReason> reason;
         synchronized (this) {
-            isGrantedUntilDeadline = caller.kind() == Caller.Kind.OWNER;
+            isValidityGrantedUntilDeadline = caller.kind() == Caller.Kind.OWNER;
             reason = caller.kind() == Caller.Kind.STREAM ? Optional.of(EndReason.RESTARTED) : handOverReason;
         }
         reason.ifPresentOrElse(this::handOver, this::handOverUnlessCallerReturns);
@@ -373,11 +373,11 @@ public final class KeyLease implements Grant {
      * use the key must make a request within that time, because no response guarantees the key for longer.
      */
     private synchronized void handOverUnlessCallerReturns() {
-        if (!isAcknowledged && endReason == null) {
+        if (!isAcknowledgedByCaller && endReason == null) {
             environment.after(leaseDuration.toNanos(), () -> {
-                if (possiblyReadResponses.get() > 1) { // The request was retried, but that response may go unread too.
+                if (possiblyDeliveredResponseCount.get() > 1) { // The request was retried, but that response may go unread too.
                     handOverUnlessCallerReturns();
-                } else if (!isAcknowledged()) {
+                } else if (!isAcknowledgedByCaller()) {
                     whenReleasedUnacknowledged.complete(null);
                     handOver(EndReason.RESTARTED);
                 }
@@ -385,8 +385,8 @@ public final class KeyLease implements Grant {
         }
     }
 
-    private synchronized boolean isAcknowledged() {
-        return isAcknowledged;
+    private synchronized boolean isAcknowledgedByCaller() {
+        return isAcknowledgedByCaller;
     }
 
     @Override
@@ -407,19 +407,19 @@ public final class KeyLease implements Grant {
         EndReason actualReason = validFor().isPositive() ? reason : expiryReason();
         synchronized (this) {
             handOverReason = Optional.of(actualReason);
-            save();
+            saveResumeState();
         }
         lease.stopPromising().thenRun(() -> end(actualReason));
     }
 
     CompletableFuture<ReleaseResult> end(EndReason reason) {
-        Duration kept = reason == EndReason.STOPPED ? keepForAfterStop() : Duration.ZERO;
+        Duration kept = reason == EndReason.STOPPED ? timeToKeepLockedAfterStop() : Duration.ZERO;
         if (kept.toMillis() > 0) {
             return end(reason, true, () -> lease.releaseAndKeep(kept));
         }
         // Decide whether the next holder must wait for lockDelay. It must if the application may have died with a
         // database query still running, because that query relies on the lock.
-        boolean isVanished = isSupervised
+        boolean isVanished = isHeldByHoldfastRun
                 || (reason == EndReason.STOPPED && lease.promisedFor().isPositive())
                 || reason == EndReason.EXPIRED
                 || reason == EndReason.LOST
@@ -433,18 +433,18 @@ public final class KeyLease implements Grant {
      * keys stay locked for the whole requested time even if the pod is gone. Applications that never unlock rely on
      * that to run a job only once per period.
      */
-    private synchronized Duration keepForAfterStop() {
-        Duration left = isGrantedUntilDeadline ? timeUntilDeadline() : Duration.ZERO;
-        return left.compareTo(MAX_KEEP_FOR) < 0 ? left : MAX_KEEP_FOR;
+    private synchronized Duration timeToKeepLockedAfterStop() {
+        Duration left = isValidityGrantedUntilDeadline ? timeUntilRenewalDeadline() : Duration.ZERO;
+        return left.compareTo(MAX_KEEP_LOCKED_AFTER_RELEASE) < 0 ? left : MAX_KEEP_LOCKED_AFTER_RELEASE;
     }
 
     /**
      * Ends the lease unless it has already ended, notifies the observers, and then releases the key on the Redis nodes.
      *
-     * @param hasKeepFor whether the key stays locked in Redis for some time after the release
+     * @param keepsKeyLocked whether the key stays locked in Redis for some time after the release
      */
     private CompletableFuture<ReleaseResult> end(
-            EndReason reason, boolean hasKeepFor, Supplier<CompletableFuture<Boolean>> release) {
+            EndReason reason, boolean keepsKeyLocked, Supplier<CompletableFuture<Boolean>> release) {
         boolean held;
         EndReason actualReason;
         synchronized (this) {
@@ -457,11 +457,11 @@ public final class KeyLease implements Grant {
             // Stop saving the lease, so that the next process cannot resume a key whose end was reported. If the key
             // stays locked after the release, keep saving: the engine then saves that lock period in place of the
             // lease, and it must survive a restart.
-            if (!hasKeepFor) {
+            if (!keepsKeyLocked) {
                 lease.stopSaving();
             }
             endReason = actualReason;
-            cancel(deadlineTimer);
+            cancel(renewalDeadlineTimer);
             cancel(acknowledgementTimer);
         }
         keyLeaseRegistry.onKeyEnded(this, actualReason);
@@ -485,10 +485,10 @@ public final class KeyLease implements Grant {
     /**
      * Schedules or reschedules the timer for the application's renewal deadline. Does nothing with {@code autoRenew}.
      */
-    synchronized void scheduleDeadline() {
+    synchronized void scheduleRenewalDeadline() {
         if (!options.autoRenew() && endReason == null) {
-            cancel(deadlineTimer);
-            deadlineTimer = environment.after(Math.max(1, timeUntilDeadline().toNanos()), this::onDeadline);
+            cancel(renewalDeadlineTimer);
+            renewalDeadlineTimer = environment.after(Math.max(1, timeUntilRenewalDeadline().toNanos()), this::onRenewalDeadline);
         }
     }
 
@@ -512,19 +512,19 @@ public final class KeyLease implements Grant {
         return lease.isHeld() ? EndReason.EXPIRED : EndReason.LOST;
     }
 
-    private Duration timeUntilDeadline() {
+    private Duration timeUntilRenewalDeadline() {
         long passed = environment.now().mostSince(renewedAt);
         return options.autoRenew()
                 ? Duration.ofNanos(Long.MAX_VALUE)
                 : Duration.ofNanos(Math.max(0, leaseDuration.toNanos() - passed));
     }
 
-    private void onDeadline() {
+    private void onRenewalDeadline() {
         boolean over;
         synchronized (this) {
-            over = !timeUntilDeadline().isPositive();
+            over = !timeUntilRenewalDeadline().isPositive();
             if (!over) {
-                scheduleDeadline();
+                scheduleRenewalDeadline();
             }
         }
         if (over) {
@@ -534,7 +534,7 @@ public final class KeyLease implements Grant {
 
     private void setAtRisk(boolean isAtRisk) {
         synchronized (this) {
-            atRisk = isAtRisk;
+            isAtRiskOfExpiry = isAtRisk;
         }
         notifyObservers();
     }

@@ -46,9 +46,9 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     private final int maxKeys;
 
     /** Enforces the key limit: each key that is held or being acquired takes one permit. */
-    private final Semaphore keyPermits;
+    private final Semaphore freeKeyPermits;
 
-    private final Map<String, KeyLease> heldById = new ConcurrentHashMap<>();
+    private final Map<String, KeyLease> heldLeasesById = new ConcurrentHashMap<>();
     private final Map<String, KeyGroup> groupsById = new ConcurrentHashMap<>();
 
     /**
@@ -58,13 +58,13 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     private final Set<String> orphanedStreamLeaseIds = ConcurrentHashMap.newKeySet();
 
     /** One callback per pending acquisition, which rejects it when this process stops. */
-    private final Set<Runnable> waiterRejections = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> rejectWaiterCallbacks = ConcurrentHashMap.newKeySet();
 
-    private final CompletableFuture<Void> allEnded = new CompletableFuture<>();
+    private final CompletableFuture<Void> whenAllLeasesEnded = new CompletableFuture<>();
     private volatile boolean stopping;
 
     /** The end reasons of the most recently ended leases, by lease id. */
-    private final SequencedMap<String, EndReason> recentEndReasons = new LinkedHashMap<>();
+    private final SequencedMap<String, EndReason> recentEndReasonByLeaseId = new LinkedHashMap<>();
 
     /**
      * Creates an empty registry with the default key limit.
@@ -86,12 +86,12 @@ public final class KeyLeaseRegistry implements AutoCloseable {
         this.wallClock = wallClock;
         this.onLeaseEnded = onLeaseEnded;
         this.maxKeys = maxKeys;
-        this.keyPermits = new Semaphore(maxKeys);
+        this.freeKeyPermits = new Semaphore(maxKeys);
     }
 
     /** The lease with this id; empty if it has ended or never existed. */
     public Optional<Grant> find(String id) {
-        return Optional.<Grant>ofNullable(heldById.get(id))
+        return Optional.<Grant>ofNullable(heldLeasesById.get(id))
                 .filter(_ -> !orphanedStreamLeaseIds.contains(id))
                 .or(() -> Optional.ofNullable(groupsById.get(id)));
     }
@@ -99,7 +99,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     /** All current grants: each key that was acquired alone, and each group of keys. */
     public List<Grant> grants() {
         return Stream.<Grant>concat(
-                        heldById.values().stream().filter(key -> key.group().isEmpty()), groupsById.values().stream())
+                        heldLeasesById.values().stream().filter(key -> key.group().isEmpty()), groupsById.values().stream())
                 .toList();
     }
 
@@ -116,22 +116,22 @@ public final class KeyLeaseRegistry implements AutoCloseable {
         if (orphanedStreamLeaseIds.contains(id)) {
             return Optional.of(EndReason.RESTARTED);
         }
-        synchronized (recentEndReasons) {
-            return Optional.ofNullable(recentEndReasons.get(id));
+        synchronized (recentEndReasonByLeaseId) {
+            return Optional.ofNullable(recentEndReasonByLeaseId.get(id));
         }
     }
 
     /** The keys that are held now. */
     public Collection<KeyLease> heldLeases() {
-        return List.copyOf(heldById.values());
+        return List.copyOf(heldLeasesById.values());
     }
 
     /**
      * Hands over the {@code autoRenew} keys, because no application container is running. Recently acquired or renewed
      * keys are kept, because a container may have just started. So call it repeatedly while no container runs.
      */
-    public void abandonAutoRenewedKeys() {
-        heldById.values().stream()
+    public void releaseAbandonedAutoRenewKeys() {
+        heldLeasesById.values().stream()
                 .filter(lease -> lease.autoRenew() && lease.isUnrenewedFor(ABANDON_GRACE_PERIOD))
                 .forEach(lease -> lease.handOver(EndReason.ABANDONED));
     }
@@ -143,11 +143,11 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      */
     public CompletableFuture<Void> stop() {
         stopAcquiring();
-        heldById.values().forEach(lease -> lease.handOver(EndReason.STOPPED));
-        if (heldById.isEmpty()) {
-            allEnded.complete(null);
+        heldLeasesById.values().forEach(lease -> lease.handOver(EndReason.STOPPED));
+        if (heldLeasesById.isEmpty()) {
+            whenAllLeasesEnded.complete(null);
         }
-        return allEnded;
+        return whenAllLeasesEnded;
     }
 
     /**
@@ -157,13 +157,13 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     @Override
     public void close() {
         stopAcquiring();
-        heldById.values().forEach(lease -> lease.end(EndReason.STOPPED));
+        heldLeasesById.values().forEach(lease -> lease.end(EndReason.STOPPED));
     }
 
     /** Stops acquiring keys, and rejects all waiting callers. Keys that are already held stay held. */
     public void stopAcquiring() {
         stopping = true;
-        waiterRejections.forEach(Runnable::run);
+        rejectWaiterCallbacks.forEach(Runnable::run);
     }
 
     boolean isStopping() {
@@ -183,11 +183,11 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * few permits are left.
      */
     boolean tryAcquirePermits(int keys) {
-        return keyPermits.tryAcquire(keys);
+        return freeKeyPermits.tryAcquire(keys);
     }
 
     void releasePermit() {
-        keyPermits.release();
+        freeKeyPermits.release();
     }
 
     /**
@@ -195,8 +195,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      */
     void rejectOnStop(CompletableFuture<Outcome> waiter) {
         Runnable refuse = () -> waiter.complete(new Outcome.Stopping());
-        waiterRejections.add(refuse);
-        waiter.whenComplete((_, _) -> waiterRejections.remove(refuse));
+        rejectWaiterCallbacks.add(refuse);
+        waiter.whenComplete((_, _) -> rejectWaiterCallbacks.remove(refuse));
         if (stopping) {
             refuse.run();
         }
@@ -208,7 +208,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      */
     KeyResumeState newResumeState(AcquireOptions options, Caller caller, Optional<KeyResumeState.GroupRef> group) {
         return new KeyResumeState(
-                newId(),
+                newLeaseId(),
                 options,
                 caller,
                 wallClock.instant(),
@@ -219,14 +219,14 @@ public final class KeyLeaseRegistry implements AutoCloseable {
                 group);
     }
 
-    String newId() {
+    String newLeaseId() {
         byte[] bits = new byte[LEASE_ID_BYTES];
         environment.random().nextBytes(bits);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
     }
 
     void add(KeyLease lease) {
-        heldById.put(lease.id(), lease);
+        heldLeasesById.put(lease.id(), lease);
         log.atDebug()
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())
@@ -239,7 +239,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
         if (lease.caller().kind() == Caller.Kind.STREAM) {
             orphanedStreamLeaseIds.add(lease.id());
         }
-        heldById.put(lease.id(), lease);
+        heldLeasesById.put(lease.id(), lease);
         log.atDebug()
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())
@@ -262,7 +262,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * handed over.
      */
     void resumeGroups(String lock) {
-        heldById.values().stream()
+        heldLeasesById.values().stream()
                 .filter(key -> key.lock().equals(lock) && key.group().isPresent())
                 .collect(Collectors.groupingBy(key -> key.group().orElseThrow()))
                 .forEach((groupRef, members) -> {
@@ -276,22 +276,22 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     }
 
     private void rememberEndReason(String id, EndReason reason) {
-        synchronized (recentEndReasons) {
-            recentEndReasons.put(id, reason);
-            if (recentEndReasons.size() > maxKeys) {
-                recentEndReasons.pollFirstEntry();
+        synchronized (recentEndReasonByLeaseId) {
+            recentEndReasonByLeaseId.put(id, reason);
+            if (recentEndReasonByLeaseId.size() > maxKeys) {
+                recentEndReasonByLeaseId.pollFirstEntry();
             }
         }
     }
 
     void onKeyEnded(KeyLease lease, EndReason reason) {
         rememberEndReason(lease.id(), reason);
-        if (heldById.remove(lease.id()) != null) {
+        if (heldLeasesById.remove(lease.id()) != null) {
             releasePermit();
         }
         orphanedStreamLeaseIds.remove(lease.id());
-        if (stopping && heldById.isEmpty()) {
-            allEnded.complete(null);
+        if (stopping && heldLeasesById.isEmpty()) {
+            whenAllLeasesEnded.complete(null);
         }
         // An application may release a thousand keys a second, so only leases that ended for another reason are logged
         // at INFO.

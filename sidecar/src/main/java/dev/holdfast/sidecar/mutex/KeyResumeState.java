@@ -19,7 +19,7 @@ import java.util.Optional;
  *
  * @param options the options of the original request, which a retry must match
  * @param leaseDuration the time from {@code renewedAt} to the application's deadline
- * @param isAcknowledged whether the application has shown that it knows that it holds the key
+ * @param isAcknowledgedByCaller whether the application has shown that it knows that it holds the key
  * @param handOverReason the reason for the hand-over; empty if none has begun
  */
 record KeyResumeState(
@@ -29,7 +29,7 @@ record KeyResumeState(
         Instant acquiredAt,
         Duration leaseDuration,
         Tick renewedAt,
-        boolean isAcknowledged,
+        boolean isAcknowledgedByCaller,
         Optional<EndReason> handOverReason,
         Optional<GroupRef> group) {
 
@@ -51,11 +51,11 @@ record KeyResumeState(
                 + " patience=" + options.waitTimeout()
                 + " autoRenew=" + options.autoRenew()
                 + " caller=" + caller.kind()
-                + " digest=" + caller.digest()
+                + " digest=" + caller.identityHash()
                 + " since=" + acquiredAt.toEpochMilli()
                 + " lease=" + leaseDuration
                 + " renewedAt=" + renewedAt.toText()
-                + " known=" + isAcknowledged
+                + " known=" + isAcknowledgedByCaller
                 + " leaving=" + handOverReason.map(EndReason::name).orElse("")
                 + group.map(its -> " group=" + its.id() + " groupSize=" + its.size())
                         .orElse("");

@@ -211,9 +211,9 @@ public final class Mutex {
      */
     private KeyLease registerLease(Lock settingsAtRequest, Key key, KeyResumeState state, Lease lease) {
         KeyLease held = new KeyLease(settingsAtRequest, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
-        held.save();
+        held.saveResumeState();
         keyLeaseRegistry.add(held);
-        held.scheduleDeadline();
+        held.scheduleRenewalDeadline();
         if (!lock.equals(settingsAtRequest)) { // The settings changed while the caller was waiting.
             held.applySettings(lock);
         }
@@ -262,7 +262,7 @@ public final class Mutex {
                         KeyLease held =
                                 new KeyLease(settings, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
                         keyLeaseRegistry.addResumed(held);
-                        held.scheduleDeadline();
+                        held.scheduleRenewalDeadline();
                         held.resume();
                         held.applySettings(settings);
                         resumed.complete(true);
@@ -293,7 +293,7 @@ public final class Mutex {
     /** Turns an acquisition's result into a {@link KeyLease}, and forwards the later lease events to it. */
     private static final class AcquisitionListener implements Contender.Listener {
         private final Function<Acquisition, @Nullable KeyLease> onResult;
-        private @Nullable KeyLease held;
+        private @Nullable KeyLease acquiredLease;
 
         AcquisitionListener(Function<Acquisition, @Nullable KeyLease> onResult) {
             this.onResult = onResult;
@@ -301,13 +301,13 @@ public final class Mutex {
 
         @Override
         public void onResult(Acquisition acquisition) {
-            held = onResult.apply(acquisition);
+            acquiredLease = onResult.apply(acquisition);
         }
 
         @Override
         public void onLease(LeaseEvent event) {
-            if (held != null) {
-                held.onLeaseEvent(event);
+            if (acquiredLease != null) {
+                acquiredLease.onLeaseEvent(event);
             }
         }
     }
@@ -337,7 +337,7 @@ public final class Mutex {
          * A request for several keys failed because this key was not acquired, or was lost while waiting for the
          * others. None of the keys is held.
          */
-        record KeyRefused(Key key, Acquisition reason) implements Outcome {}
+        record GroupRefused(Key key, Acquisition reason) implements Outcome {}
 
         /** This process has reached its limit of keys that it holds or waits for. */
         record LimitReached(int maxKeys) implements Outcome {}

@@ -54,7 +54,7 @@ class KeyResumeStateTest {
         KeyResumeState note = new KeyResumeState(
                 ID,
                 acquireOptions,
-                Caller.PLAIN,
+                Caller.LEASE_ID_ONLY,
                 Instant.EPOCH,
                 acquireOptions.leaseDuration(),
                 Tick.of(0),

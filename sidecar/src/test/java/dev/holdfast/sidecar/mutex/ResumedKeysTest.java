@@ -78,7 +78,7 @@ class ResumedKeysTest {
         KeyLease lease = (KeyLease) ((Outcome.Acquired)
                         mutex.acquire(new Key(key), acquireOptions, caller).join())
                 .lease();
-        lease.trackResponse();
+        lease.trackResponseDelivery();
         return lease;
     }
 
@@ -91,19 +91,19 @@ class ResumedKeysTest {
 
     @Test
     void keyThatRenewsItselfStaysOnlyIfItsCallerKnowsIt() throws Exception {
-        KeyLease known = acquire("known", AUTO, Caller.PLAIN);
-        known.markAcknowledged();
-        KeyLease askedFor = acquire("asked-for", AUTO, Caller.PLAIN);
-        KeyLease repeated = acquire("repeated", AUTO, Caller.PLAIN);
-        KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.PLAIN);
-        KeyLease unread = acquire("unread", AUTO, Caller.PLAIN);
+        KeyLease known = acquire("known", AUTO, Caller.LEASE_ID_ONLY);
+        known.markAcknowledgedByCaller();
+        KeyLease askedFor = acquire("asked-for", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease repeated = acquire("repeated", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease unread = acquire("unread", AUTO, Caller.LEASE_ID_ONLY);
 
         restart();
 
         List<KeyLease> unknown = List.of(resumed(unread), resumed(unreadTwice));
-        resumed(askedFor).markAcknowledged();
-        resumed(repeated).trackResponse();
-        resumed(unreadTwice).trackResponse().run();
+        resumed(askedFor).markAcknowledgedByCaller();
+        resumed(repeated).trackResponseDelivery();
+        resumed(unreadTwice).trackResponseDelivery().run();
         assertThat(resumed(unreadTwice).endReason())
                 .as("the first answer may have been read")
                 .isEmpty();
@@ -122,11 +122,11 @@ class ResumedKeysTest {
     @Test
     void keyInARemovedSlotStillNamesItsSlot() {
         mutex.applySettings(Lock.named("orders", LEASE).withHolders(2));
-        KeyLease above = Stream.of(acquire("crane", AUTO, Caller.PLAIN), acquire("crane", AUTO, Caller.PLAIN))
+        KeyLease above = Stream.of(acquire("crane", AUTO, Caller.LEASE_ID_ONLY), acquire("crane", AUTO, Caller.LEASE_ID_ONLY))
                 .filter(lease -> lease.slot().equals(Optional.of(1)))
                 .findAny()
                 .orElseThrow();
-        above.markAcknowledged();
+        above.markAcknowledgedByCaller();
         above.grantValidity();
 
         restart();
@@ -154,7 +154,7 @@ class ResumedKeysTest {
 
     @Test
     void deadlineOfTheApplicationIsThatOfItsLastRenewal() throws Exception {
-        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.PLAIN);
+        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.LEASE_ID_ONLY);
         before.renew(Optional.of(LEASE)).get();
         Duration left = before.validFor();
 
@@ -189,8 +189,8 @@ class ResumedKeysTest {
 
     @Test
     void handOverGoesOn() throws Exception {
-        KeyLease before = acquire("key", AUTO, Caller.PLAIN);
-        before.markAcknowledged();
+        KeyLease before = acquire("key", AUTO, Caller.LEASE_ID_ONLY);
+        before.markAcknowledgedByCaller();
         before.grantValidity();
         before.handOver(EndReason.ABANDONED);
 
@@ -202,11 +202,11 @@ class ResumedKeysTest {
     }
 
     private KeyGroup acquireAll(AcquireOptions acquireOptions, String... keys) {
-        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.PLAIN)
+        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.LEASE_ID_ONLY)
                 .join();
         assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
         KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();
-        group.markAcknowledged();
+        group.markAcknowledgedByCaller();
         return group;
     }
 
@@ -235,7 +235,7 @@ class ResumedKeysTest {
         assertThat(keyLeaseRegistry.find(before.id())).isEmpty();
         assertThat(keyLeaseRegistry.grants()).isEmpty();
         assertThat(keyLeaseRegistry.endReason(before.id())).hasValue(EndReason.RESTARTED);
-        acquire("a", AUTO, Caller.PLAIN);
+        acquire("a", AUTO, Caller.LEASE_ID_ONLY);
         assertThat(System.nanoTime() - promised).isPositive();
     }
 
@@ -249,7 +249,7 @@ class ResumedKeysTest {
         assertThat(group.grantValidity()).isZero();
         assertThat(keyLeaseRegistry.find(group.id())).isEmpty();
         assertThat(keyLeaseRegistry.endReason(group.id())).hasValue(EndReason.LOST);
-        acquire("a", AUTO, Caller.PLAIN);
+        acquire("a", AUTO, Caller.LEASE_ID_ONLY);
         assertThat(System.nanoTime() - promised).isPositive();
     }
 
