@@ -85,7 +85,7 @@ final class ServedLeader implements ServedLock {
         priority.setIdleUntil(config.idleUntil());
         priority.setHasHandOverTimeout(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
-            boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || hasResumedSavedLease;
+            boolean presumedHealthy = startPolicy.isPresumedHealthyBeforeFirstProbe() || hasResumedSavedLease;
             election.allow(Condition.HEALTHY, presumedHealthy);
             startHealthProbe(health, presumedHealthy);
         });

@@ -308,7 +308,7 @@ public final class SidecarMain {
     private void serve() throws InterruptedException {
         savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
-        if (startPolicy.delaysHandOvers()) {
+        if (startPolicy.delaysHandOverUntilApplicationWatchesLock()) {
             apiForDelayedHandOvers = Optional.of(api);
         }
         HealthServer health = createHealthServer()

@@ -35,7 +35,7 @@ public final class CpuWatch {
 
     private final Environment environment;
     private final LongSupplier cpuWaitNanos;
-    private final Consumer<Boolean> onChange;
+    private final Consumer<Boolean> onStarvationChanged;
 
     // Only timer callbacks write these fields.
     private Tick lastCheckedAt;
@@ -47,10 +47,10 @@ public final class CpuWatch {
     /**
      * Creates a watch, which does nothing before {@link #start}.
      *
-     * @param onChange receives whether the sidecar lacks CPU, and must not block
+     * @param onStarvationChanged receives whether the sidecar lacks CPU, and must not block
      */
-    public CpuWatch(Environment environment, Consumer<Boolean> onChange) {
-        this(environment, CpuWatch::currentThreadCpuWaitNanos, onChange);
+    public CpuWatch(Environment environment, Consumer<Boolean> onStarvationChanged) {
+        this(environment, CpuWatch::currentThreadCpuWaitNanos, onStarvationChanged);
     }
 
     /**
@@ -58,10 +58,10 @@ public final class CpuWatch {
      *
      * @param cpuWaitNanos returns the total nanoseconds that the calling thread has waited for a CPU
      */
-    CpuWatch(Environment environment, LongSupplier cpuWaitNanos, Consumer<Boolean> onChange) {
+    CpuWatch(Environment environment, LongSupplier cpuWaitNanos, Consumer<Boolean> onStarvationChanged) {
         this.environment = environment;
         this.cpuWaitNanos = cpuWaitNanos;
-        this.onChange = onChange;
+        this.onStarvationChanged = onStarvationChanged;
         this.lastCheckedAt = environment.now();
         this.lastStarvedAt = lastCheckedAt;
     }
@@ -117,6 +117,6 @@ public final class CpuWatch {
 
     private void setStarved(boolean starved) {
         isStarved = starved;
-        onChange.accept(starved);
+        onStarvationChanged.accept(starved);
     }
 }

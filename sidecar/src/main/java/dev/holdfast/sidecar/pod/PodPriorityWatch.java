@@ -28,7 +28,7 @@ final class PodPriorityWatch implements PodWatch {
      * How often this pod, while it holds a lock, checks that its application still sends requests. If the application
      * is not running, the check also looks for a waiting pod with a higher priority.
      */
-    private static final Duration HOLDER_CHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration CHECK_INTERVAL_WHILE_HOLDING = Duration.ofSeconds(1);
 
     /**
      * After this many checks without a request from the application, the pod's status is read to detect a crash. With
@@ -43,13 +43,13 @@ final class PodPriorityWatch implements PodWatch {
     private final Environment environment;
     private final OwnPod pod;
     private final Consumer<Standing> onPriorityChanged;
-    private final Runnable yieldLocks;
+    private final Runnable yieldLocksToHigherPriorityPods;
 
     /**
      * Whether the application is known to be running properly. While this is true, {@link #onApplicationActivity} has
      * no state to update, and avoids synchronization.
      */
-    private volatile boolean isKnownToWork;
+    private volatile boolean isApplicationKnownHealthy;
 
     private volatile boolean hasRequestSinceLastCheck;
 
@@ -65,22 +65,22 @@ final class PodPriorityWatch implements PodWatch {
 
     private @Nullable Tick firstRequestAt;
     private int heldLockCount;
-    private int checksWhileHolding;
-    private int checksWithoutRequest = CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ;
+    private int checkCountSinceLockAcquired;
+    private int checkCountSinceLastRequest = CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ;
     private Duration podReadDelay = INITIAL_POD_READ_DELAY;
     private Environment.Timer podReadTimer = () -> {};
-    private Environment.Timer holderCheckTimer = () -> {};
+    private Environment.Timer checkWhileHoldingTimer = () -> {};
 
     /**
      * Sets the initial priority, and starts observing the pod.
      *
-     * @param yieldLocks hands over each lock for which a candidate with a higher priority is waiting
+     * @param yieldLocksToHigherPriorityPods hands over each lock for which a candidate with a higher priority is waiting
      */
-    PodPriorityWatch(Environment environment, OwnPod pod, Consumer<Standing> onPriorityChanged, Runnable yieldLocks) {
+    PodPriorityWatch(Environment environment, OwnPod pod, Consumer<Standing> onPriorityChanged, Runnable yieldLocksToHigherPriorityPods) {
         this.environment = environment;
         this.pod = pod;
         this.onPriorityChanged = onPriorityChanged;
-        this.yieldLocks = yieldLocks;
+        this.yieldLocksToHigherPriorityPods = yieldLocksToHigherPriorityPods;
         onPriorityChanged.accept(priority);
         pod.observe(this::onPodUpdate);
     }
@@ -88,12 +88,12 @@ final class PodPriorityWatch implements PodWatch {
     @Override
     public void onApplicationActivity() {
         hasRequestSinceLastCheck = true;
-        if (!isKnownToWork) {
-            onRequestBeforeKnownToWork();
+        if (!isApplicationKnownHealthy) {
+            onRequestWhileHealthUnconfirmed();
         }
     }
 
-    private synchronized void onRequestBeforeKnownToWork() {
+    private synchronized void onRequestWhileHealthUnconfirmed() {
         Tick now = environment.now();
         if (firstRequestAt == null) {
             firstRequestAt = now;
@@ -104,7 +104,7 @@ final class PodPriorityWatch implements PodWatch {
             podReadDelay = INITIAL_POD_READ_DELAY;
             schedulePodRead();
         }
-        isKnownToWork = !hasRecentlyFailed;
+        isApplicationKnownHealthy = !hasRecentlyFailed;
         updatePriority();
     }
 
@@ -112,10 +112,10 @@ final class PodPriorityWatch implements PodWatch {
     synchronized void onLockHeldChanged(boolean isHeld) {
         heldLockCount += isHeld ? 1 : -1;
         if (isHeld && heldLockCount == 1) {
-            checksWhileHolding = 0;
-            holderCheckTimer = environment.after(HOLDER_CHECK_INTERVAL.toNanos(), this::runHolderCheck);
+            checkCountSinceLockAcquired = 0;
+            checkWhileHoldingTimer = environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
         } else if (heldLockCount == 0) {
-            holderCheckTimer.cancel();
+            checkWhileHoldingTimer.cancel();
         }
     }
 
@@ -127,11 +127,11 @@ final class PodPriorityWatch implements PodWatch {
         containerState = view.containersPhase();
         if (containerState == ContainersPhase.FAILING) {
             hasRecentlyFailed = true;
-            isKnownToWork = false;
+            isApplicationKnownHealthy = false;
             firstRequestAt = null;
         } else if (containerState == ContainersPhase.STEADY) {
             hasRecentlyFailed = false;
-            isKnownToWork = true;
+            isApplicationKnownHealthy = true;
         }
         updatePriority();
         schedulePodRead();
@@ -143,7 +143,7 @@ final class PodPriorityWatch implements PodWatch {
                 ? Standing.LEAVING
                 : containerState == ContainersPhase.FAILING
                         ? Standing.FAILING
-                        : isKnownToWork ? Standing.WORKS : Standing.STARTING;
+                        : isApplicationKnownHealthy ? Standing.WORKS : Standing.STARTING;
         if (updated != priority) {
             priority = updated;
             log.atInfo()
@@ -172,16 +172,16 @@ final class PodPriorityWatch implements PodWatch {
         return Math.min(one.toNanos(), other.toNanos());
     }
 
-    private synchronized void runHolderCheck() {
+    private synchronized void checkApplicationWhileHolding() {
         if (heldLockCount == 0) {
             return;
         }
-        holderCheckTimer.cancel();
-        holderCheckTimer = environment.after(HOLDER_CHECK_INTERVAL.toNanos(), this::runHolderCheck);
-        checksWhileHolding++;
-        checksWithoutRequest = hasRequestSinceLastCheck ? 0 : checksWithoutRequest + 1;
+        checkWhileHoldingTimer.cancel();
+        checkWhileHoldingTimer = environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
+        checkCountSinceLockAcquired++;
+        checkCountSinceLastRequest = hasRequestSinceLastCheck ? 0 : checkCountSinceLastRequest + 1;
         hasRequestSinceLastCheck = false;
-        if (checksWithoutRequest == CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ) {
+        if (checkCountSinceLastRequest == CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ) {
             environment.after(0, pod::read); // The application may have crashed.
         }
         yieldLocksIfNotWorking();
@@ -194,10 +194,10 @@ final class PodPriorityWatch implements PodWatch {
      */
     private void yieldLocksIfNotWorking() {
         boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
-                && HOLDER_CHECK_INTERVAL.multipliedBy(checksWhileHolding).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
+                && CHECK_INTERVAL_WHILE_HOLDING.multipliedBy(checkCountSinceLockAcquired).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
         if (heldLockCount > 0
                 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
-            yieldLocks.run();
+            yieldLocksToHigherPriorityPods.run();
         }
     }
 }

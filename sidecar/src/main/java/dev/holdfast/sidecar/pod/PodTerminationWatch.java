@@ -38,14 +38,14 @@ public final class PodTerminationWatch {
      * How long the application may still run after the pod's grace period if its {@code preStop} hook runs past that
      * period. The sidecar is killed by then too, so its leases expire instead of being released.
      */
-    private static final Duration MAX_KILL_DELAY_AFTER_HOOK_OVERRUN = Duration.ofMillis(2500);
+    private static final Duration MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN = Duration.ofMillis(2500);
 
     /**
      * How long after the pod's grace period a lock may stay valid if the application's {@code preStop} hook may run
      * past that period. This is slightly less than the time until the kubelet kills the containers, so that the sidecar
      * can still release its locks.
      */
-    private static final Duration EXTRA_VALIDITY_FOR_HOOK_OVERRUN = Duration.ofMillis(1700);
+    private static final Duration EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN = Duration.ofMillis(1700);
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL. */
     private static final Duration MIN_GRACE_PERIOD = Duration.ofSeconds(2);
@@ -62,15 +62,15 @@ public final class PodTerminationWatch {
     private final OwnPod pod;
     private final Consumer<Duration> onKillDeadlineKnown;
 
-    private TerminationState fate = new TerminationState.NotTerminating();
+    private TerminationState terminationState = new TerminationState.NotTerminating();
     private @Nullable String initialSidecarImage;
-    private boolean hasNewImage;
+    private boolean hasSidecarImageChanged;
 
     /**
      * Whether the sidecar is being replaced in place: the pod is not terminating, and its spec names a new sidecar
      * image that can resume the leases.
      */
-    private boolean isSidecarReplaced;
+    private boolean isSidecarBeingReplaced;
 
     private boolean haveContainersFinished;
 
@@ -84,7 +84,7 @@ public final class PodTerminationWatch {
     private boolean isVerifyingPreStop;
 
     private Duration podReadBackoff = INITIAL_POD_READ_BACKOFF;
-    private Tick lastVerifiedAt;
+    private Tick lastPreStopVerifiedAt;
 
     /**
      * Starts observing the pod.
@@ -96,14 +96,14 @@ public final class PodTerminationWatch {
         this.environment = environment;
         this.pod = pod;
         this.onKillDeadlineKnown = onKillDeadlineKnown;
-        this.lastVerifiedAt = environment.now();
+        this.lastPreStopVerifiedAt = environment.now();
         pod.observe(this::onPodUpdate);
     }
 
     /** Records a call of the sidecar's {@code preStop} hook, and reads the pod to verify it. */
     public synchronized void onPreStopHook() {
         unverifiedPreStopAt = environment.now();
-        if (unverifiedPreStopAt.leastSince(lastVerifiedAt)
+        if (unverifiedPreStopAt.leastSince(lastPreStopVerifiedAt)
                 > MAX_POD_READ_BACKOFF.multipliedBy(2).toNanos()) {
             podReadBackoff = INITIAL_POD_READ_BACKOFF;
         }
@@ -121,7 +121,7 @@ public final class PodTerminationWatch {
     }
 
     private synchronized void onPreStopVerified(Tick preStopAt) {
-        lastVerifiedAt = environment.now();
+        lastPreStopVerifiedAt = environment.now();
         if (preStopAt.equals(unverifiedPreStopAt)) {
             unverifiedPreStopAt = null;
         }
@@ -132,14 +132,14 @@ public final class PodTerminationWatch {
     }
 
     private synchronized void onPodUpdate(PodView view) {
-        fate = view.terminationState();
+        terminationState = view.terminationState();
         haveContainersFinished = view.containersPhase() == ContainersPhase.FINISHED;
         initialSidecarImage = initialSidecarImage == null ? view.sidecarImage() : initialSidecarImage;
-        hasNewImage = !view.sidecarImage().equals(initialSidecarImage);
-        isSidecarReplaced = fate instanceof TerminationState.NotTerminating && hasNewImage && view.canSidecarImageResumeLeases();
-        Duration timeFromPreStopToKill = switch (fate) {
+        hasSidecarImageChanged = !view.sidecarImage().equals(initialSidecarImage);
+        isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating && hasSidecarImageChanged && view.canSidecarImageResumeLeases();
+        Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
-                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_HOOK_OVERRUN : MAX_KILL_DELAY);
+                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN : MAX_KILL_DELAY);
             case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
@@ -164,9 +164,9 @@ public final class PodTerminationWatch {
      *     terminating
      */
     public CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasRequestedRestart) {
-        return fate() instanceof TerminationState.NotTerminating
+        return terminationState() instanceof TerminationState.NotTerminating
                 ? pod.read()
-                        .thenApply(view -> isSidecarReplaced()
+                        .thenApply(view -> isSidecarBeingReplaced()
                                 || (hasRequestedRestart
                                         && view.terminationState() instanceof TerminationState.NotTerminating))
                 : CompletableFuture.completedFuture(false);
@@ -177,27 +177,27 @@ public final class PodTerminationWatch {
      * application has exited, even if the pod has been deleted since.
      */
     public synchronized boolean mayImageChangeExplainSigterm() {
-        return hasNewImage && !haveContainersFinished;
+        return hasSidecarImageChanged && !haveContainersFinished;
     }
 
     /**
      * Whether the API server has shown that the pod is terminating or finished, so that no further sidecar will run.
      */
     public synchronized boolean isPodTerminating() {
-        return haveContainersFinished || !(fate instanceof TerminationState.NotTerminating);
+        return haveContainersFinished || !(terminationState instanceof TerminationState.NotTerminating);
     }
 
     /** Whether a {@code preStop} call has established the end of the grace period, and that end is past or imminent. */
     public synchronized boolean isKillImminent() {
-        return timeUntilKill != null && timeUntilKill.get().compareTo(MAX_KILL_DELAY_AFTER_HOOK_OVERRUN) <= 0;
+        return timeUntilKill != null && timeUntilKill.get().compareTo(MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN) <= 0;
     }
 
-    private synchronized TerminationState fate() {
-        return fate;
+    private synchronized TerminationState terminationState() {
+        return terminationState;
     }
 
-    private synchronized boolean isSidecarReplaced() {
-        return isSidecarReplaced;
+    private synchronized boolean isSidecarBeingReplaced() {
+        return isSidecarBeingReplaced;
     }
 
     /**
@@ -207,10 +207,10 @@ public final class PodTerminationWatch {
      *     validity ends
      */
     Duration maxRuntimeAfterSigterm(boolean worksWithoutPolling) {
-        return switch (fate()) {
+        return switch (terminationState()) {
             case TerminationState.NotTerminating _ -> Duration.ZERO;
             case TerminationState.Terminating(var _, var mayOverrun) ->
-                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_HOOK_OVERRUN : MAX_KILL_DELAY;
+                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN : MAX_KILL_DELAY;
             case TerminationState.EvictionPending _ -> MAX_KILL_DELAY;
             case TerminationState.ForceDeleted _ -> MAX_KILL_DELAY_AFTER_FORCE_DELETE;
         };

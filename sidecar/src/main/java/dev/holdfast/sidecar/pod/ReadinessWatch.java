@@ -26,7 +26,7 @@ public final class ReadinessWatch {
     private final Environment environment;
     private final OwnPod pod;
     private final Consumer<Boolean> onReadiness;
-    private final BooleanSupplier isReadinessAwaited;
+    private final BooleanSupplier wouldReadinessRaisePriority;
     private boolean hasBeenReady;
     private int podReadCount;
     private Environment.Timer podReadTimer = () -> {};
@@ -35,14 +35,14 @@ public final class ReadinessWatch {
      * Creates a watch, which does nothing before {@link #start}.
      *
      * @param onReadiness receives the pod's readiness after each read, up to and including the first {@code true}
-     * @param isReadinessAwaited whether becoming ready would raise the pod's priority for any lock
+     * @param wouldReadinessRaisePriority whether becoming ready would raise the pod's priority for any lock
      */
     public ReadinessWatch(
-            Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier isReadinessAwaited) {
+            Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier wouldReadinessRaisePriority) {
         this.environment = environment;
         this.pod = pod;
         this.onReadiness = onReadiness;
-        this.isReadinessAwaited = isReadinessAwaited;
+        this.wouldReadinessRaisePriority = wouldReadinessRaisePriority;
     }
 
     public void start() {
@@ -58,7 +58,7 @@ public final class ReadinessWatch {
         onReadiness.accept(hasBeenReady);
         if (view.containersPhase() == ContainersPhase.STEADY
                 && podReadCount < MAX_POD_READS
-                && isReadinessAwaited.getAsBoolean()) {
+                && wouldReadinessRaisePriority.getAsBoolean()) {
             podReadTimer = environment.after(
                     POD_READ_DELAY_INCREMENT.multipliedBy(++podReadCount).toNanos(), pod::read);
         }

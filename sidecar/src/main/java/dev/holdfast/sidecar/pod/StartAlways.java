@@ -57,7 +57,7 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public boolean isHealthyBeforeFirstProbe() {
+    public boolean isPresumedHealthyBeforeFirstProbe() {
         return false;
     }
 
@@ -72,7 +72,7 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public boolean delaysHandOvers() {
+    public boolean delaysHandOverUntilApplicationWatchesLock() {
         return false;
     }
 

@@ -71,7 +71,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     String formatNoLocksWarning(String reason);
 
     /** Whether the pod competes for a lock before the lock's {@code appHealth} check has passed for the first time. */
-    boolean isHealthyBeforeFirstProbe();
+    boolean isPresumedHealthyBeforeFirstProbe();
 
     /**
      * Whether this failure of the {@code appHealth} check indicates that a container is starting. If so, failures are
@@ -86,7 +86,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      * Whether a hand-over requested by the operator must wait until the application shows that it would notice the
      * loss, by requesting the lock or following its events.
      */
-    boolean delaysHandOvers();
+    boolean delaysHandOverUntilApplicationWatchesLock();
 
     /**
      * Whether the application may work without polling the sidecar. If so, it is only certain to have stopped once the

@@ -23,10 +23,10 @@ import java.util.function.Supplier;
  *
  * @param stopsContainersOnLockLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers
  *     after a hand-over
- * @param wasStartBlockedAtLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
+ * @param wasApplicationStartBlockedAtSidecarLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
  *     container
  */
-record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedAtLaunch) implements StartPolicy {
+record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationStartBlockedAtSidecarLaunch) implements StartPolicy {
 
     @Override
     public PodWatch startPodWatch(
@@ -41,7 +41,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
                         pod,
                         new UnstartedHolderWatch.ElectionPodLocks(leaders, onPriority),
                         file,
-                        wasStartBlockedAtLaunch))
+                        wasApplicationStartBlockedAtSidecarLaunch))
                 .orElseGet(() -> new PodWatch() {});
     }
 
@@ -87,7 +87,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
 
     /** Returns true, because the application cannot pass a health check before the pod holds its locks. */
     @Override
-    public boolean isHealthyBeforeFirstProbe() {
+    public boolean isPresumedHealthyBeforeFirstProbe() {
         return true;
     }
 
@@ -107,7 +107,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasStartBlockedA
     }
 
     @Override
-    public boolean delaysHandOvers() {
+    public boolean delaysHandOverUntilApplicationWatchesLock() {
         return !stopsContainersOnLockLoss;
     }
 

@@ -67,19 +67,19 @@ final class UnstartedHolderWatch implements PodWatch {
     private final PodLocks locks;
     private final Path restartMarkerFile;
     private final Tick startedAt;
-    private final boolean wasStartBlockedAtLaunch;
+    private final boolean wasApplicationStartBlockedAtSidecarLaunch;
 
     /**
      * The sidecar's restart count at the time when the previous process requested a restart. Empty if it requested
      * none, or once this process has decided whether to hand over.
      */
-    private OptionalInt restartCountAtRequest;
+    private OptionalInt restartCountWhenRestartRequested;
 
     private volatile boolean isFailingStartupProbe;
     private volatile boolean isFailingLivenessProbe;
     private volatile boolean hasRequestedRestart;
-    private boolean wasContainerCreated;
-    private @Nullable Tick failingSince;
+    private boolean wasApplicationContainerCreated;
+    private @Nullable Tick containersFailingSince;
     private Environment.Timer podReadTimer = () -> {};
 
     /** The operations on all Leader locks of this pod. No method blocks. */
@@ -90,7 +90,7 @@ final class UnstartedHolderWatch implements PodWatch {
         boolean areAllHeld();
 
         /** Whether another pod is waiting for any of the locks, and has a higher priority than {@code FAILING}. */
-        CompletableFuture<Boolean> isBetterCandidateWaiting();
+        CompletableFuture<Boolean> isHigherPriorityPodWaiting();
 
         /**
          * Hands over all locks, and lowers this pod's priority from now on. Completes when the hand-overs have begun.
@@ -118,7 +118,7 @@ final class UnstartedHolderWatch implements PodWatch {
         }
 
         @Override
-        public CompletableFuture<Boolean> isBetterCandidateWaiting() {
+        public CompletableFuture<Boolean> isHigherPriorityPodWaiting() {
             return elections.stream()
                     .map(election -> election.isBetterWaiting(Standing.FAILING))
                     .reduce(CompletableFuture.completedFuture(false), (a, b) -> a.thenCombine(b, Boolean::logicalOr));
@@ -137,22 +137,22 @@ final class UnstartedHolderWatch implements PodWatch {
      * Reads the previous process's marker file, if any, and starts observing the pod.
      *
      * @param restartMarkerFile the path of the marker file, which survives a sidecar restart
-     * @param wasStartBlockedAtLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
+     * @param wasApplicationStartBlockedAtSidecarLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
      */
     UnstartedHolderWatch(
             Environment environment,
             OwnPod pod,
             PodLocks locks,
             Path restartMarkerFile,
-            boolean wasStartBlockedAtLaunch) {
-        this.wasStartBlockedAtLaunch = wasStartBlockedAtLaunch;
+            boolean wasApplicationStartBlockedAtSidecarLaunch) {
+        this.wasApplicationStartBlockedAtSidecarLaunch = wasApplicationStartBlockedAtSidecarLaunch;
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;
         this.restartMarkerFile = restartMarkerFile;
         this.startedAt = environment.now();
-        this.restartCountAtRequest = readRestartMarker(restartMarkerFile);
-        this.isFailingStartupProbe = restartCountAtRequest.isPresent();
+        this.restartCountWhenRestartRequested = readRestartMarker(restartMarkerFile);
+        this.isFailingStartupProbe = restartCountWhenRestartRequested.isPresent();
         pod.observe(view -> environment.after(0, () -> onPodUpdate(view)));
     }
 
@@ -181,24 +181,24 @@ final class UnstartedHolderWatch implements PodWatch {
 
     private synchronized void onPodUpdate(PodView view) {
         podReadTimer.cancel();
-        wasContainerCreated |= view.hasCreatedContainer();
-        if (restartCountAtRequest.isPresent()
-                && (wasContainerCreated || view.sidecarRestartCount() > restartCountAtRequest.getAsInt())) {
+        wasApplicationContainerCreated |= view.hasCreatedContainer();
+        if (restartCountWhenRestartRequested.isPresent()
+                && (wasApplicationContainerCreated || view.sidecarRestartCount() > restartCountWhenRestartRequested.getAsInt())) {
             finishRestartRequest(view.creationGate());
-        } else if (wasContainerCreated) {
+        } else if (wasApplicationContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
             if (isFailingLivenessProbe) {
                 isFailingLivenessProbe = false;
                 environment.after(RESTART_REQUEST_TIMEOUT.toNanos(), () -> hasRequestedRestart = false);
             }
-        } else if (restartCountAtRequest.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
+        } else if (restartCountWhenRestartRequested.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
             requestRestartIfStuck(view);
         }
         if (view.creationGate() == ContainerCreationGate.BLOCKED
-                && (wasContainerCreated || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
+                && (wasApplicationContainerCreated || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
             pod.setStartAllowed(true);
         }
-        if (!wasContainerCreated && (restartCountAtRequest.isPresent() || locks.isAnyHeld())) {
+        if (!wasApplicationContainerCreated && (restartCountWhenRestartRequested.isPresent() || locks.isAnyHeld())) {
             podReadTimer = environment.after(POD_POLL_INTERVAL.toNanos(), pod::read);
         }
     }
@@ -209,10 +209,10 @@ final class UnstartedHolderWatch implements PodWatch {
      * the old restart count from that file, and mistake a stale pod status for a current one.
      */
     private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
-        restartCountAtRequest = OptionalInt.empty();
+        restartCountWhenRestartRequested = OptionalInt.empty();
         boolean isStopped = containerCreationGate == ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
-                || (containerCreationGate == ContainerCreationGate.BLOCKED && wasStartBlockedAtLaunch);
-        if (!restartMarkerFile.toFile().delete() || wasContainerCreated || !isStopped) {
+                || (containerCreationGate == ContainerCreationGate.BLOCKED && wasApplicationStartBlockedAtSidecarLaunch);
+        if (!restartMarkerFile.toFile().delete() || wasApplicationContainerCreated || !isStopped) {
             isFailingStartupProbe = false;
         } else {
             log.warn("{}; handing over", CANNOT_START_MESSAGE);
@@ -223,16 +223,16 @@ final class UnstartedHolderWatch implements PodWatch {
     private void requestRestartIfStuck(PodView view) {
         Tick now = environment.now();
         if (view.containersPhase() != ContainersPhase.FAILING || !locks.isAnyHeld()) {
-            failingSince = null;
+            containersFailingSince = null;
             return;
         }
-        failingSince = failingSince == null ? now : failingSince;
+        containersFailingSince = containersFailingSince == null ? now : containersFailingSince;
         boolean restartsAtOnce =
                 view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > MIN_UPTIME_BETWEEN_RESTARTS.toNanos();
         if (!isFailingLivenessProbe
                 && restartsAtOnce
-                && now.leastSince(failingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
-            locks.isBetterCandidateWaiting().thenAccept(isWaiting -> {
+                && now.leastSince(containersFailingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
+            locks.isHigherPriorityPodWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> requestRestart(view));
                 }
@@ -243,11 +243,11 @@ final class UnstartedHolderWatch implements PodWatch {
     private synchronized void requestRestart(PodView view) {
         try {
             Files.writeString(restartMarkerFile, Integer.toString(view.sidecarRestartCount()));
-            if (!wasContainerCreated && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
+            if (!wasApplicationContainerCreated && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
                 pod.setStartAllowed(false);
             }
-            hasRequestedRestart |= !wasContainerCreated;
-            isFailingLivenessProbe = !wasContainerCreated;
+            hasRequestedRestart |= !wasApplicationContainerCreated;
+            isFailingLivenessProbe = !wasApplicationContainerCreated;
             log.warn("{}; failing the liveness probe, so that the kubelet restarts this sidecar", CANNOT_START_MESSAGE);
         } catch (IOException e) {
             log.atWarn()

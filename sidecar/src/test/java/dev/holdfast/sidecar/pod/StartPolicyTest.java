@@ -41,7 +41,7 @@ class StartPolicyTest {
         assertThat(policy.startupBlockReason(NO_LOCKS, Optional::empty)).isEmpty();
         assertThat(policy.startupBlockReason(Optional.empty(), () -> NO_QUORUM)).isEqualTo(NO_QUORUM);
         assertThat(policy.isStartupFailure(new ConnectException())).isFalse();
-        assertThat(policy.delaysHandOvers()).isFalse();
+        assertThat(policy.delaysHandOverUntilApplicationWatchesLock()).isFalse();
     }
 
     @Test
@@ -59,9 +59,9 @@ class StartPolicyTest {
 
     @Test
     void withWhenHeldAHandOverWaitsUnlessTheKubeletStopsTheContainers() {
-        assertThat(whenHeld.delaysHandOvers()).isTrue();
+        assertThat(whenHeld.delaysHandOverUntilApplicationWatchesLock()).isTrue();
         assertThat(StartPolicy.of(Start.WhenHeld, Map.of(SidecarVariables.STOP_WITHIN, "15s"))
-                        .delaysHandOvers())
+                        .delaysHandOverUntilApplicationWatchesLock())
                 .isFalse();
     }
 

@@ -56,7 +56,7 @@ class UnstartedHolderWatchTest {
         }
 
         @Override
-        public CompletableFuture<Boolean> isBetterCandidateWaiting() {
+        public CompletableFuture<Boolean> isHigherPriorityPodWaiting() {
             return CompletableFuture.completedFuture(isBetterWaiting);
         }
 
