@@ -81,7 +81,7 @@ record Shutdown(
         if (holds
                 && podConditions.isPresent()
                 && isOnlySidecarReplaced(podConditions.get(), hasRequestedRestart, sigtermAt)
-                && savedState.prepareRestart()) {
+                && savedState.repairLeaseFileForRestart()) {
             prepareSidecarRestart();
         } else {
             handOverAll(sigtermAt);

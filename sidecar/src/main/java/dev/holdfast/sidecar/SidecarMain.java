@@ -368,7 +368,7 @@ public final class SidecarMain {
         WorkerReportLogger workerReportLogger = new WorkerReportLogger();
         return new ApiServer.WorkerSettings(
                 startPolicy.leaderLockKind(),
-                seen.histories(),
+                seen.workerHistoryByLock(),
                 cpuWatch::isStarved,
                 locks::unhealthyReason,
                 (lock, report) -> {

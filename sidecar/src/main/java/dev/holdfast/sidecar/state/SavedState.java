@@ -80,7 +80,7 @@ public final class SavedState {
      * Restores the lease file if the application has modified it, which it can in shared memory. Returns whether the
      * next sidecar process will be able to read the leases.
      */
-    public boolean prepareRestart() {
+    public boolean repairLeaseFileForRestart() {
         return savedLeases.map(SavedLeases::repair).orElse(false);
     }
 

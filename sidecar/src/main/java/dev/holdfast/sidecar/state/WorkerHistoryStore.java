@@ -34,10 +34,10 @@ public final class WorkerHistoryStore {
      * Marks a lock whose workers all ran with {@code --once}. The lock gets a second line with this suffix, which
      * version 0.0.5 harmlessly reads as the name of another lock.
      */
-    private static final String ONCE_SUFFIX = " once";
+    private static final String RUN_ONCE_LINE_SUFFIX = " once";
 
     private final Optional<Path> file;
-    private final Map<String, History> histories = new ConcurrentSkipListMap<>();
+    private final Map<String, History> workerHistoryByLock = new ConcurrentSkipListMap<>();
 
     /** Coalesces writes of the file, because the first polls of many locks arrive at once. */
     private final AtomicBoolean isWritePending = new AtomicBoolean();
@@ -48,13 +48,13 @@ public final class WorkerHistoryStore {
     }
 
     /** The worker history by lock name. Locks that have had no worker are omitted. */
-    public Map<String, History> histories() {
-        return Map.copyOf(histories);
+    public Map<String, History> workerHistoryByLock() {
+        return Map.copyOf(workerHistoryByLock);
     }
 
     /** Sets a lock's worker history, and saves the file in the background if it has changed. Never blocks. */
     public void put(String lock, History updated) {
-        History before = updated == History.NONE ? histories.remove(lock) : histories.put(lock, updated);
+        History before = updated == History.NONE ? workerHistoryByLock.remove(lock) : workerHistoryByLock.put(lock, updated);
         if (updated != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
             file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));
         }
@@ -65,9 +65,9 @@ public final class WorkerHistoryStore {
             List<String> lines =
                     new String(in.readNBytes(MAX_FILE_BYTES), UTF_8).lines().toList();
             lines.stream()
-                    .filter(line -> !line.endsWith(ONCE_SUFFIX))
-                    .forEach(lock -> histories.put(lock, History.LASTING));
-            histories.replaceAll((lock, history) -> lines.contains(lock + ONCE_SUFFIX) ? History.ONCE : history);
+                    .filter(line -> !line.endsWith(RUN_ONCE_LINE_SUFFIX))
+                    .forEach(lock -> workerHistoryByLock.put(lock, History.LASTING));
+            workerHistoryByLock.replaceAll((lock, history) -> lines.contains(lock + RUN_ONCE_LINE_SUFFIX) ? History.ONCE : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
         }
@@ -77,8 +77,8 @@ public final class WorkerHistoryStore {
     private synchronized void write(Path path) {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();
-        histories.forEach((lock, history) ->
-                text.append(lock + '\n' + (history == History.ONCE ? lock + ONCE_SUFFIX + '\n' : "")));
+        workerHistoryByLock.forEach((lock, history) ->
+                text.append(lock + '\n' + (history == History.ONCE ? lock + RUN_ONCE_LINE_SUFFIX + '\n' : "")));
         try {
             Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {

@@ -36,7 +36,7 @@ class WorkerHistoryStoreTest {
 
         await().untilAsserted(() -> {
             assertThat(file).hasContent("payments\nreports\nreports once\n");
-            assertThat(start().histories()).isEqualTo(Map.of("payments", History.LASTING, "reports", History.ONCE));
+            assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("payments", History.LASTING, "reports", History.ONCE));
         });
     }
 
@@ -44,14 +44,14 @@ class WorkerHistoryStoreTest {
     void fileOfAReleasedSidecarOpens() throws IOException {
         Files.copy(Path.of("../compatibility/eaf571bc/saved-leases/workers"), file);
 
-        assertThat(start().histories()).isEqualTo(Map.of("reports", History.LASTING, "workers", History.LASTING));
+        assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("reports", History.LASTING, "workers", History.LASTING));
     }
 
     @Test
     void fileOfAReleasedSidecarSaysWhichWorkersRanOnce() throws IOException {
         Files.copy(Path.of("../compatibility/bfff8980/saved-leases/workers"), file);
 
-        assertThat(start().histories())
+        assertThat(start().workerHistoryByLock())
                 .isEqualTo(Map.of("payments", History.LASTING, "reports", History.LASTING, "setup", History.ONCE));
     }
 
@@ -59,13 +59,13 @@ class WorkerHistoryStoreTest {
     void onlyTheBeginningOfALargeFileIsRead() throws IOException {
         Files.writeString(file, "payments\n".repeat(10_000) + "reports\n");
 
-        assertThat(start().histories()).containsKey("payments").doesNotContainKey("reports");
+        assertThat(start().workerHistoryByLock()).containsKey("payments").doesNotContainKey("reports");
     }
 
     @Test
     void linkIsNotFollowed() throws IOException {
         Files.createSymbolicLink(file, Files.writeString(file.resolveSibling("other"), "payments\n"));
 
-        assertThat(start().histories()).isEmpty();
+        assertThat(start().workerHistoryByLock()).isEmpty();
     }
 }
