@@ -186,16 +186,16 @@ final class Priority {
         if (isIdleBecauseLockNeverRequested() || isIdleBecauseNeverReady()) {
             return Standing.IDLE;
         }
-        boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasFailedToStart();
+        boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasSupervisedProgramFailedToStart();
         return isCpuStarved || (canApplicationLowerPriority && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
     }
 
     private boolean isPodConditionFlagSet(Flag flag) {
         return switch (flag) {
-            case WITHOUT_WORKER -> workerReport.status() == Status.ABSENT;
+            case WITHOUT_WORKER -> workerReport.status() == Status.WORKERS_GONE;
             case FAILING -> priorityFromContainerState == Standing.FAILING;
             case NEVER_ASKED -> canApplicationLowerPriority && workerReport.demand() == Demand.NONE;
-            case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.PRESENT;
+            case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.WORKER_AVAILABLE;
             case HAND_OVER_TIMEOUT -> hasHandOverTimeout;
             case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
         };

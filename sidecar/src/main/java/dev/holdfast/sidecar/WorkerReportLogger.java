@@ -25,13 +25,13 @@ final class WorkerReportLogger {
                     .log("two workers have crashed within ten minutes, so the term ends and other pods go first;"
                             + " read the application's log");
         }
-        if (report.hasFailedToStart() && !before.hasFailedToStart()) {
+        if (report.hasSupervisedProgramFailedToStart() && !before.hasSupervisedProgramFailedToStart()) {
             log.atWarn()
                     .addKeyValue("lock", lock)
                     .log("the program of holdfast-run has failed at its last start, so other pods go first");
         }
         if (report.areAllWorkersGone() != before.areAllWorkersGone()) {
-            String recoveryMessage = report.status() == WorkerReport.Status.UNUSED
+            String recoveryMessage = report.status() == WorkerReport.Status.NO_WORKER_HISTORY
                     ? "holdfast-run is done, and the application polls without a worker's id"
                     : "a worker polls again";
             log.atInfo()

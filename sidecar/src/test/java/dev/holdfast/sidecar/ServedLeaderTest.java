@@ -82,10 +82,10 @@ class ServedLeaderTest {
     private static WorkerReport workers(Status status, boolean isCrashLooping) {
         return new WorkerReport(
                 status,
-                History.LASTING,
+                History.LONG_RUNNING,
                 isCrashLooping,
                 false,
-                status == Status.PRESENT ? Demand.STEADY : Demand.OCCASIONAL);
+                status == Status.WORKER_AVAILABLE ? Demand.STEADY : Demand.OCCASIONAL);
     }
 
     @ParameterizedTest
@@ -114,7 +114,7 @@ class ServedLeaderTest {
 
         priority.setIdleUntil(Optional.ofNullable(until));
         priority.setPriorityFromContainerState(ofPod);
-        priority.onWorkerReport(new WorkerReport(Status.UNUSED, History.NONE, false, false, demand));
+        priority.onWorkerReport(new WorkerReport(Status.NO_WORKER_HISTORY, History.NONE, false, false, demand));
         priority.setHasBeenReady(hasBeenReady);
 
         assertThat(standing()).isEqualTo(expected);
@@ -135,7 +135,7 @@ class ServedLeaderTest {
         nodes.advance(Duration.ofSeconds(3));
 
         if (asks) {
-            priority.onWorkerReport(workers(Status.PRESENT, false));
+            priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, false));
         }
         driver.setInputDelay(Duration.ZERO);
         nodes.advance(LEASE);
@@ -175,11 +175,11 @@ class ServedLeaderTest {
     void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
         Priority priority = start(Start.Always).priority();
 
-        priority.onWorkerReport(workers(Status.LEAVING, false));
+        priority.onWorkerReport(workers(Status.WORKERS_GONE_SEEKING_STANDBY, false));
         assertThat(standing()).isEqualTo(Standing.FAILING);
         priority.setPriorityFromContainerState(ofPod);
         assertThat(standing()).isEqualTo(withoutWorkers);
-        priority.onWorkerReport(workers(Status.PRESENT, false));
+        priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, false));
         assertThat(standing()).isEqualTo(ofPod);
     }
 
@@ -189,18 +189,18 @@ class ServedLeaderTest {
         Priority priority = start(Start.Always).priority();
 
         priority.setCpuStarved(isStarved);
-        priority.onWorkerReport(workers(Status.PRESENT, crashes));
+        priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, crashes));
         assertThat(standing()).isStrictlyBetween(Standing.WORKS, Standing.STARTING);
-        priority.onWorkerReport(workers(Status.ABSENT, crashes));
+        priority.onWorkerReport(workers(Status.WORKERS_GONE, crashes));
         assertThat(standing()).isEqualTo(Standing.FAILING);
-        priority.onWorkerReport(workers(Status.PRESENT, false));
+        priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, false));
         priority.setCpuStarved(false);
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }
 
     @Test
     void priorityStaysWithWhenHeld() {
-        start(Start.WhenHeld).priority().onWorkerReport(workers(Status.ABSENT, false));
+        start(Start.WhenHeld).priority().onWorkerReport(workers(Status.WORKERS_GONE, false));
 
         assertThat(standing()).isEqualTo(Standing.WORKS);
     }

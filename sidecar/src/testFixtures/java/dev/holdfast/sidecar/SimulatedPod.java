@@ -126,7 +126,7 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public List<ActiveTerm> terms() {
+    public List<ActiveTerm> heldTerms() {
         return election.term().stream().toList();
     }
 
@@ -154,39 +154,39 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public void wakeWorkers() {
+    public void notifyWorkersToPoll() {
         if (application == Application.WORKER) {
             process.after(0, this::poll);
         }
     }
 
     @Override
-    public void checkForStandby(Consumer<Boolean> result) {
+    public void checkForStandbyPod(Consumer<Boolean> result) {
         election.isBetterWaiting(Standing.FAILING).thenAccept(waits -> process.after(0, () -> result.accept(waits)));
     }
 
     @Override
-    public boolean hasOtherRosterMember(boolean thatTakes) {
+    public boolean hasOtherPodInShardRoster(boolean thatTakes) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
     @Override
-    public boolean hasHealthyRosterMember(Duration minAge) {
+    public boolean hasOtherHealthyPodInShardRoster(Duration minAge) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
     @Override
-    public void reportFailing(boolean isFailing) {
+    public void reportFailingToOtherPods(boolean isFailing) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
     @Override
-    public void leaveRosterFor(Duration time) {
+    public void leaveShardRosterFor(Duration time) {
         throw new AssertionError("a Leader lock has no roster");
     }
 
     @Override
-    public void endSupervision() {
+    public void onLastOneShotWorkerExited() {
         election.endSupervision();
     }
 

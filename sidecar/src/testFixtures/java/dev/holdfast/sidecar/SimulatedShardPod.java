@@ -95,7 +95,7 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public List<ActiveTerm> terms() {
+    public List<ActiveTerm> heldTerms() {
         return shards.elections().stream().flatMap(each -> each.term().stream()).toList();
     }
 
@@ -123,37 +123,37 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public void wakeWorkers() {
+    public void notifyWorkersToPoll() {
         onWakeUp.run();
     }
 
     @Override
-    public void checkForStandby(Consumer<Boolean> result) {
+    public void checkForStandbyPod(Consumer<Boolean> result) {
         throw new AssertionError("only a Leader lock checks for a standby");
     }
 
     @Override
-    public boolean hasOtherRosterMember(boolean thatTakes) {
+    public boolean hasOtherPodInShardRoster(boolean thatTakes) {
         return shards.hasOtherMember(thatTakes);
     }
 
     @Override
-    public boolean hasHealthyRosterMember(Duration minAge) {
+    public boolean hasOtherHealthyPodInShardRoster(Duration minAge) {
         return shards.hasHealthyMember(minAge);
     }
 
     @Override
-    public void reportFailing(boolean isFailing) {
+    public void reportFailingToOtherPods(boolean isFailing) {
         shards.reportFailing(isFailing);
     }
 
     @Override
-    public void leaveRosterFor(Duration time) {
+    public void leaveShardRosterFor(Duration time) {
         shards.handOver(Optional.of(time));
     }
 
     @Override
-    public void endSupervision() {}
+    public void onLastOneShotWorkerExited() {}
 
     @Override
     public void onReport(WorkerReport report) {}

@@ -38,7 +38,7 @@ final class DisconnectDetector extends ChannelDuplexHandler {
     DisconnectCause closeReason() {
         return !hasClientDisconnected()
                 ? DisconnectCause.BY_SIDECAR
-                : hasClientAnnouncedExit ? DisconnectCause.BY_EXIT : DisconnectCause.BY_WORKER;
+                : hasClientAnnouncedExit ? DisconnectCause.BY_GRACEFUL_EXIT : DisconnectCause.BY_WORKER;
     }
 
     /** Whether the client closed or reset the connection before the sidecar closed it. */

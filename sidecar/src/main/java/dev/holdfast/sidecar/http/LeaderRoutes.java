@@ -154,7 +154,7 @@ final class LeaderRoutes {
     private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromHoldfastRun()) {
             lock.election().supervise();
-            lock.workers().coordinator().recordSupervisorStartResult(call.hasChildProcessFailedToStart());
+            lock.workers().coordinator().recordSupervisedProgramStartResult(call.hasChildProcessFailedToStart());
         }
         return lock.election();
     }

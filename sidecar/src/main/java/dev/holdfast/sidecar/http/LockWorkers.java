@@ -301,7 +301,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public List<ActiveTerm> terms() {
+    public List<ActiveTerm> heldTerms() {
         return elections.get().stream().flatMap(each -> each.term().stream()).toList();
     }
 
@@ -332,7 +332,7 @@ final class LockWorkers implements WorkerHost {
      * event.
      */
     @Override
-    public void wakeWorkers() {
+    public void notifyWorkersToPoll() {
         pollEventSequenceNumber++;
         pollRequestCallbacks.forEach(Runnable::run);
         if (!workerIdsByStream.isEmpty()) {
@@ -341,7 +341,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public void checkForStandby(Consumer<Boolean> result) {
+    public void checkForStandbyPod(Consumer<Boolean> result) {
         if (isStandbyCheckInFlight) {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
@@ -357,27 +357,27 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public boolean hasOtherRosterMember(boolean mustAcceptShards) {
+    public boolean hasOtherPodInShardRoster(boolean mustAcceptShards) {
         return shards.orElseThrow().hasOtherMember(mustAcceptShards);
     }
 
     @Override
-    public boolean hasHealthyRosterMember(Duration minAge) {
+    public boolean hasOtherHealthyPodInShardRoster(Duration minAge) {
         return shards.orElseThrow().hasHealthyMember(minAge);
     }
 
     @Override
-    public void reportFailing(boolean isFailing) {
+    public void reportFailingToOtherPods(boolean isFailing) {
         shards.orElseThrow().reportFailing(isFailing);
     }
 
     @Override
-    public void leaveRosterFor(Duration time) {
+    public void leaveShardRosterFor(Duration time) {
         shards.orElseThrow().handOver(Optional.of(time));
     }
 
     @Override
-    public void endSupervision() {
+    public void onLastOneShotWorkerExited() {
         firstElection.endSupervision();
     }
 
@@ -386,7 +386,7 @@ final class LockWorkers implements WorkerHost {
         if (!report.areAllWorkersGone()) {
             standbyChecksWhileCpuStarved = 0;
         } else if (shards.isPresent() && !hasResigned()) {
-            leaveRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
+            leaveShardRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
         onReport.accept(report);
     }

@@ -233,7 +233,7 @@ final class ShardState {
                     case Participation.Joining _ ->
                         "this pod has not joined yet; if that lasts, the Redis nodes are full or its sidecar lacks CPU";
                     case Participation.Enlisted _
-                    when workers.terms().stream()
+                    when workers.heldTerms().stream()
                             .anyMatch(term ->
                                     !term.isHandingOver() && !term.worker().isEmpty()) ->
                         "another worker of this pod has its shards; keep polling";

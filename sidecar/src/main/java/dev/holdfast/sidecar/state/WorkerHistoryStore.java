@@ -66,8 +66,8 @@ public final class WorkerHistoryStore {
                     new String(in.readNBytes(MAX_FILE_BYTES), UTF_8).lines().toList();
             lines.stream()
                     .filter(line -> !line.endsWith(RUN_ONCE_LINE_SUFFIX))
-                    .forEach(lock -> workerHistoryByLock.put(lock, History.LASTING));
-            workerHistoryByLock.replaceAll((lock, history) -> lines.contains(lock + RUN_ONCE_LINE_SUFFIX) ? History.ONCE : history);
+                    .forEach(lock -> workerHistoryByLock.put(lock, History.LONG_RUNNING));
+            workerHistoryByLock.replaceAll((lock, history) -> lines.contains(lock + RUN_ONCE_LINE_SUFFIX) ? History.ONE_SHOT_ONLY : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
         }
@@ -78,7 +78,7 @@ public final class WorkerHistoryStore {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();
         workerHistoryByLock.forEach((lock, history) ->
-                text.append(lock + '\n' + (history == History.ONCE ? lock + RUN_ONCE_LINE_SUFFIX + '\n' : "")));
+                text.append(lock + '\n' + (history == History.ONE_SHOT_ONLY ? lock + RUN_ONCE_LINE_SUFFIX + '\n' : "")));
         try {
             Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {

@@ -31,14 +31,14 @@ final class AnonymousRequestTracker {
     private int requestsInSeries;
     private long seriesStartNanos;
     private long lastRequestEndNanos;
-    private long openSinceNanos;
+    private long requestsOpenSinceNanos;
     private boolean isDemandSteady;
 
     /**
      * Records that the lock was requested before a restart. The previous sidecar process granted validity, so the
      * application may be working under the lock.
      */
-    void assumeEarlierRequest() {
+    void recordRequestBeforeRestart() {
         hasSeenRequest = true;
     }
 
@@ -57,7 +57,7 @@ final class AnonymousRequestTracker {
         isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
                 && now - seriesStartNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
         if (openRequests++ == 0) {
-            openSinceNanos = now;
+            requestsOpenSinceNanos = now;
         }
     }
 
@@ -70,7 +70,7 @@ final class AnonymousRequestTracker {
     Demand demand(long now) {
         boolean keepsAsking = isDemandSteady
                 ? !hasSeriesEnded(now)
-                : openRequests > 0 && now - openSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+                : openRequests > 0 && now - requestsOpenSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
         return keepsAsking ? Demand.STEADY : hasSeenRequest ? Demand.OCCASIONAL : Demand.NONE;
     }
 
@@ -82,7 +82,7 @@ final class AnonymousRequestTracker {
         if (demand(now) == Demand.STEADY) {
             return openRequests > 0 ? TermAssignment.NEVER : lastRequestEndNanos + MAX_REQUEST_GAP_NANOS;
         }
-        return openRequests > 0 ? openSinceNanos + STEADY_DEMAND_THRESHOLD_NANOS : TermAssignment.NEVER;
+        return openRequests > 0 ? requestsOpenSinceNanos + STEADY_DEMAND_THRESHOLD_NANOS : TermAssignment.NEVER;
     }
 
     private boolean hasSeriesEnded(long now) {

@@ -32,7 +32,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
      * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
      * worker has run out. The replacement of a crashed worker does not need this permission.
      */
-    default boolean mayContinueLapsedTerm(
+    default boolean mayContinueTermAfterValidityEnded(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return false;
     }
@@ -48,12 +48,12 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
     /** Whether a term is offered to other pods once this pod has no worker left. */
-    default boolean offersIdleTerms() {
+    default boolean offersWorkerlessTermsToOtherPods() {
         return true;
     }
 
-    /** Offers a term without a worker to other pods. Called periodically, and only if {@link #offersIdleTerms}. */
-    void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment);
+    /** Offers a term without a worker to other pods. Called periodically, and only if {@link #offersWorkerlessTermsToOtherPods}. */
+    void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
     /** Whether this pod, which has no worker left, is still looking for a standby to take one of these terms. */
     default boolean isLookingForStandby(Collection<TermAssignment> assignments) {
@@ -61,7 +61,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether requests without a worker id stop extending a term's validity once the term's worker is overdue. */
-    default boolean capsValidityWhenWorkerIsOverdue() {
+    default boolean capsAnonymousValidityWhenWorkerIsOverdue() {
         return true;
     }
 
@@ -71,7 +71,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether a responsive worker counts as available even if it has said that it wants no further term. */
-    default boolean countsWorkersThatWantNoTerm() {
+    default boolean treatsWorkerWantingNoTermAsAvailable() {
         return false;
     }
 

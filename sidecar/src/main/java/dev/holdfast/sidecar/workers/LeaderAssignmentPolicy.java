@@ -21,12 +21,12 @@ final class LeaderAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
-        host.checkForStandby(isWaiting -> workerCoordinator.onStandbyCheck(assignment, isWaiting));
+    public void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+        host.checkForStandbyPod(isWaiting -> workerCoordinator.onStandbyPodCheckResult(assignment, isWaiting));
     }
 
     @Override
     public boolean isLookingForStandby(Collection<TermAssignment> assignments) {
-        return assignments.stream().anyMatch(assignment -> !assignment.hasNoStandby);
+        return assignments.stream().anyMatch(assignment -> !assignment.foundNoStandbyPod);
     }
 }

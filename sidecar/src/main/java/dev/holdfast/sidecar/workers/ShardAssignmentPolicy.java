@@ -33,10 +33,10 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     @Override
     public boolean mayExtendValidity(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
-        boolean isBlockedByHungRound = workerCoordinator.hasHungRound(pollRequest.workerId())
+        boolean isBlockedByHungRound = workerCoordinator.isStuckOnEndedTerm(pollRequest.workerId())
                 && !WorkerCoordinator.isListedInPoll(assignment, pollRequest)
-                && host.now() - assignment.assignedAtNanos > WorkerCoordinator.WORKER_GRACE_PERIOD_NANOS
-                && host.hasOtherRosterMember(true);
+                && host.now() - assignment.assignedAtNanos > WorkerCoordinator.WORKER_RESPONSE_GRACE_PERIOD_NANOS
+                && host.hasOtherPodInShardRoster(true);
         return !isBlockedByHungRound;
     }
 
@@ -55,7 +55,7 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
      * Hands over all shards by leaving the group of pods that share them, unless this pod is the group's only member.
      */
     @Override
-    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
+    public void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
         if (!assignment.term.isHandingOver() && backOff.tryLeaveRoster()) {
             assignment.phase = TermAssignment.Phase.ENDED;
         }
@@ -67,7 +67,7 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public boolean countsWorkersThatWantNoTerm() {
+    public boolean treatsWorkerWantingNoTermAsAvailable() {
         return true;
     }
 

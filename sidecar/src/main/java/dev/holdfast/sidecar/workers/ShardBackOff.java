@@ -33,14 +33,14 @@ final class ShardBackOff {
      * the failure is local. A pod that joined later may be healthy only because it missed an outage that affects all
      * pods.
      */
-    private static final long MIN_HEALTHY_PEER_AGE_NANOS =
+    private static final long MIN_HEALTHY_PEER_MEMBERSHIP_NANOS =
             Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A client that stops gracefully announces its stop within this time after releasing its first shard. */
-    private static final long STOP_NOTICE_WINDOW_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long MAX_STOP_NOTIFICATION_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
 
     private final WorkerHost host;
     private final ExponentialBackoff crashLoopBackoff = new ExponentialBackoff();
@@ -49,7 +49,7 @@ final class ShardBackOff {
     private final Map<Integer, Failure> previousFailureByShard = new HashMap<>();
 
     /** Until when this pod reports itself as failing, because most of its shards have failed; 0 if it does not. */
-    private long failingUntilNanos;
+    private long reportAsFailingUntilNanos;
 
     /**
      * A failure of the work on one shard.
@@ -106,7 +106,7 @@ final class ShardBackOff {
      * another pod accepts shards.
      */
     boolean shouldYieldShards() {
-        return crashLoopBackoff.isActive() && host.hasOtherRosterMember(true);
+        return crashLoopBackoff.isActive() && host.hasOtherPodInShardRoster(true);
     }
 
     /**
@@ -128,9 +128,9 @@ final class ShardBackOff {
         // Report this pod as failing only if most of its shards fail. An occasional error or a poison message is not an
         // outage, and must not cause shards to move to another pod that is broken.
         long failed = recentFailures().count();
-        if (failed > 1 && 2 * failed > host.terms().size()) {
-            failingUntilNanos = now + MIN_BACKOFF_NANOS;
-            host.reportFailing(true);
+        if (failed > 1 && 2 * failed > host.heldTerms().size()) {
+            reportAsFailingUntilNanos = now + MIN_BACKOFF_NANOS;
+            host.reportFailingToOtherPods(true);
         }
     }
 
@@ -143,7 +143,7 @@ final class ShardBackOff {
             lastFailureByShard.computeIfPresent(
                     shard,
                     (_, last) ->
-                            last.workerId.equals(worker) && host.now() - last.failedAtNanos < STOP_NOTICE_WINDOW_NANOS
+                            last.workerId.equals(worker) && host.now() - last.failedAtNanos < MAX_STOP_NOTIFICATION_DELAY_NANOS
                                     ? previousFailureByShard.remove(shard)
                                     : last);
         }
@@ -168,11 +168,11 @@ final class ShardBackOff {
         if (repeated.isEmpty()) {
             return true;
         }
-        long lastFailure = failingUntilNanos - MIN_BACKOFF_NANOS;
-        boolean isOutage = now < failingUntilNanos
-                && !host.hasHealthyRosterMember(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_AGE_NANOS));
+        long lastFailure = reportAsFailingUntilNanos - MIN_BACKOFF_NANOS;
+        boolean isOutage = now < reportAsFailingUntilNanos
+                && !host.hasOtherHealthyPodInShardRoster(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_MEMBERSHIP_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
-                || !host.hasOtherRosterMember(
+                || !host.hasOtherPodInShardRoster(
                         repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));
     }
 
@@ -187,9 +187,9 @@ final class ShardBackOff {
      * left.
      */
     boolean tryLeaveRoster() {
-        boolean leaves = host.hasOtherRosterMember(false);
+        boolean leaves = host.hasOtherPodInShardRoster(false);
         if (leaves) {
-            host.leaveRosterFor(noWorkerBackoff.startOrContinue());
+            host.leaveShardRosterFor(noWorkerBackoff.startOrContinue());
         }
         return leaves;
     }
@@ -200,13 +200,13 @@ final class ShardBackOff {
      * whether that backoff is still running.
      */
     boolean update(boolean hasWorker) {
-        if (failingUntilNanos != 0 && host.now() >= failingUntilNanos) {
-            failingUntilNanos = 0;
-            host.reportFailing(false);
+        if (reportAsFailingUntilNanos != 0 && host.now() >= reportAsFailingUntilNanos) {
+            reportAsFailingUntilNanos = 0;
+            host.reportFailingToOtherPods(false);
         }
-        if (noWorkerBackoff.isActive() && (hasWorker || !host.hasOtherRosterMember(false))) {
+        if (noWorkerBackoff.isActive() && (hasWorker || !host.hasOtherPodInShardRoster(false))) {
             noWorkerBackoff.endNanos = host.now();
-            host.leaveRosterFor(Duration.ZERO);
+            host.leaveShardRosterFor(Duration.ZERO);
         }
         return noWorkerBackoff.isActive();
     }

@@ -29,8 +29,8 @@ final class TermAssignment {
     /** Marks a time or a sequence number as not set. It is greater than every real value. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** The value of {@link #lastWorkerSequenceAtDisconnect} in a crash loop, where no new worker may continue the term. */
-    static final long NO_REPLACEMENT = NEVER - 1;
+    /** The value of {@link #newestWorkerSequenceAtDisconnect} in a crash loop, where no new worker may continue the term. */
+    static final long NO_REPLACEMENT_WORKER_ALLOWED = NEVER - 1;
 
     enum Phase {
         /** The term has not been assigned to any worker yet. */
@@ -59,7 +59,7 @@ final class TermAssignment {
      * Until when the term is reserved for its worker, even if the worker stops polling. That is one lease duration
      * after the worker's last poll, or earlier if its work is known to have stopped.
      */
-    long reservedUntilNanos;
+    long reservedForWorkerUntilNanos;
 
     long assignedAtNanos;
 
@@ -71,18 +71,18 @@ final class TermAssignment {
      * has not disconnected. Workers are numbered in order of appearance. Only a worker that appeared later, such as the
      * restarted process, may continue the term.
      */
-    long lastWorkerSequenceAtDisconnect = NEVER;
+    long newestWorkerSequenceAtDisconnect = NEVER;
 
     /**
      * The deadline of the hand-over when it began, without any extra time that the worker gets to stop its work;
      * {@link #NEVER} if no hand-over has begun.
      */
-    long unextendedHandOverEndNanos = NEVER;
+    long originalHandOverDeadlineNanos = NEVER;
 
     long nextStandbyCheckNanos;
 
     /** Whether the term has no worker, and the last check found no other pod that could take over. */
-    boolean hasNoStandby;
+    boolean foundNoStandbyPod;
 
     TermAssignment(ActiveTerm term) {
         this.term = term;
@@ -94,24 +94,24 @@ final class TermAssignment {
 
     /** Whether the term has a worker that has not disconnected, and no hand-over has begun. */
     boolean hasActiveWorker() {
-        return hasWorker() && lastWorkerSequenceAtDisconnect == NEVER && !term.isHandingOver();
+        return hasWorker() && newestWorkerSequenceAtDisconnect == NEVER && !term.isHandingOver();
     }
 
     boolean hasWorker() {
-        return hasValidity() || phase == Phase.UNRESPONSIVE;
+        return mayHaveUnexpiredValidity() || phase == Phase.UNRESPONSIVE;
     }
 
     long expiresAtNanos() {
-        return Math.max(validUntilNanos, reservedUntilNanos);
+        return Math.max(validUntilNanos, reservedForWorkerUntilNanos);
     }
 
-    void endReservation(long now) {
-        reservedUntilNanos = Math.min(reservedUntilNanos, now);
+    void endWorkerReservation(long now) {
+        reservedForWorkerUntilNanos = Math.min(reservedForWorkerUntilNanos, now);
         term.cancelWorkerReservation();
     }
 
     /** Whether a worker may still have validity for this term. */
-    boolean hasValidity() {
+    boolean mayHaveUnexpiredValidity() {
         return phase == Phase.ASSIGNED || phase == Phase.WORKER_UNKNOWN;
     }
 }

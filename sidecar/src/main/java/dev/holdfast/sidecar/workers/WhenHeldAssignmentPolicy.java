@@ -15,7 +15,7 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     private static final long ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
 
     @Override
-    public boolean mayContinueLapsedTerm(
+    public boolean mayContinueTermAfterValidityEnded(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         return assignment.belongsTo(pollRequest.workerId())
                 || (assignment.phase == Phase.EXPIRED
@@ -31,15 +31,15 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public boolean offersIdleTerms() {
+    public boolean offersWorkerlessTermsToOtherPods() {
         return false;
     }
 
     @Override
-    public void offerIdleTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
+    public void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 
     @Override
-    public boolean capsValidityWhenWorkerIsOverdue() {
+    public boolean capsAnonymousValidityWhenWorkerIsOverdue() {
         return false;
     }
 

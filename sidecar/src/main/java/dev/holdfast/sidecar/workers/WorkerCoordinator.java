@@ -68,30 +68,30 @@ public class WorkerCoordinator {
      * How long a worker's poll may be overdue before the worker counts as unresponsive. A worker of a Shards lock also
      * has this long to stop working on a shard that it has lost, and to start on a new one.
      */
-    static final long WORKER_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
+    static final long WORKER_RESPONSE_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
 
     /** How often a pod without workers checks whether other pods could take its terms. */
     private static final long STANDBY_CHECK_INTERVAL_NANOS =
             Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
-    private static final long MIN_UPTIME_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MIN_UPTIME_FOR_CLEAN_EXIT_NANOS = Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
     private final WorkerHost host;
     private final Map<String, Worker> workersById = new HashMap<>();
-    private final Map<ActiveTerm, TermAssignment> assignments = new LinkedHashMap<>();
+    private final Map<ActiveTerm, TermAssignment> assignmentByTerm = new LinkedHashMap<>();
     private final CrashLoopDetector crashLoopDetector = new CrashLoopDetector();
     private final AnonymousRequestTracker anonymousRequests = new AnonymousRequestTracker();
-    private final ShardBackOff backOff;
+    private final ShardBackOff shardBackOff;
 
     /** The sequence number of the newest worker. */
     private long lastWorkerSequenceNumber;
 
-    private History history;
+    private History workerHistory;
 
     /** Whether holdfast-run has reported that its program failed at its last start. */
-    private boolean hasFailedToStart;
+    private boolean hasSupervisedProgramFailedToStart;
 
     private WorkerReport lastReport = WorkerReport.INITIAL;
 
@@ -115,18 +115,18 @@ public class WorkerCoordinator {
         /** The worker's side closed the connection, so its work has ended. If it had not resigned, it has crashed. */
         BY_WORKER,
         /** The worker's process announced a graceful exit before the connection closed. */
-        BY_EXIT
+        BY_GRACEFUL_EXIT
     }
 
     /**
      * A worker's poll request.
      *
      * @param workerId the worker's id
-     * @param fencingTokens the fencing tokens of the terms under which the worker still works, even if it is stopping
+     * @param fencingTokensInUse the fencing tokens of the terms under which the worker still works, even if it is stopping
      * @param wantsNewTerm whether the worker would start another term
      * @param runsOnce whether the worker is holdfast-run with {@code --once}
      */
-    public record PollRequest(String workerId, Set<Long> fencingTokens, boolean wantsNewTerm, boolean runsOnce) {}
+    public record PollRequest(String workerId, Set<Long> fencingTokensInUse, boolean wantsNewTerm, boolean runsOnce) {}
 
     /**
      * The response to a poll.
@@ -146,12 +146,12 @@ public class WorkerCoordinator {
         boolean wantsNewTerm;
 
         /** Whether the worker has announced that it stops working on shards. */
-        boolean hasLeft;
+        boolean hasStoppedShardWork;
 
         /**
          * Since when the worker's polls have listed a term that this pod no longer holds; {@code NEVER} if they do not.
          */
-        long reportsStaleTermSinceNanos = NEVER;
+        long workingOnEndedTermSinceNanos = NEVER;
 
         Worker(long sequenceNumber) {
             this.sequenceNumber = sequenceNumber;
@@ -165,24 +165,24 @@ public class WorkerCoordinator {
      */
     public WorkerCoordinator(LockKind kind, WorkerHost host, History saved) {
         this.host = host;
-        this.backOff = new ShardBackOff(host);
-        this.policy = AssignmentPolicy.of(kind, host, backOff);
-        this.history = saved;
-        for (ActiveTerm term : host.terms()) {
+        this.shardBackOff = new ShardBackOff(host);
+        this.policy = AssignmentPolicy.of(kind, host, shardBackOff);
+        this.workerHistory = saved;
+        for (ActiveTerm term : host.heldTerms()) {
             TermAssignment resumed = new TermAssignment(term);
             resumed.validUntilNanos = deadlineAfter(term.promisedFor());
             resumed.phase = Phase.WORKER_UNKNOWN;
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
-                resumed.reservedUntilNanos = deadlineAfter(term.remainingWorkerReservation());
-                resumed.assignedAtNanos = host.now() - MIN_UPTIME_NANOS;
+                resumed.reservedForWorkerUntilNanos = deadlineAfter(term.remainingWorkerReservation());
+                resumed.assignedAtNanos = host.now() - MIN_UPTIME_FOR_CLEAN_EXIT_NANOS;
                 resumed.pollDueAtNanos = host.now();
-                history = saved == History.NONE ? History.LASTING : saved;
+                workerHistory = saved == History.NONE ? History.LONG_RUNNING : saved;
             }
             if (term.hasGrantedValidity()) {
-                anonymousRequests.assumeEarlierRequest();
+                anonymousRequests.recordRequestBeforeRestart();
             }
-            assignments.put(term, resumed);
+            assignmentByTerm.put(term, resumed);
         }
     }
 
@@ -190,7 +190,7 @@ public class WorkerCoordinator {
     public boolean isWithinWorkerLimit(String id) {
         return workersById.size() < MAX_WORKERS
                 || workersById.containsKey(id)
-                || assignments.values().stream().anyMatch(each -> each.belongsTo(id));
+                || assignmentByTerm.values().stream().anyMatch(each -> each.belongsTo(id));
     }
 
     /**
@@ -198,26 +198,26 @@ public class WorkerCoordinator {
      * validity in no other way, so a frozen worker gets no term.
      */
     public PollResponse poll(PollRequest pollRequest) {
-        for (TermAssignment each : assignments.values()) {
+        for (TermAssignment each : assignmentByTerm.values()) {
             if (each.phase == Phase.UNRESPONSIVE
                     && each.belongsTo(pollRequest.workerId())
                     && !isListedInPoll(each, pollRequest)) {
-                each.endReservation(host.now());
+                each.endWorkerReservation(host.now());
             }
         }
         syncAssignments();
         Worker worker = getOrCreateWorker(pollRequest.workerId());
         setWantsNewTerm(pollRequest.workerId(), pollRequest.wantsNewTerm());
-        worker.hasLeft &= !pollRequest.wantsNewTerm();
-        boolean reportsStaleTerm = assignments.values().stream()
+        worker.hasStoppedShardWork &= !pollRequest.wantsNewTerm();
+        boolean reportsStaleTerm = assignmentByTerm.values().stream()
                         .filter(each -> isListedInPoll(each, pollRequest))
                         .count()
-                < pollRequest.fencingTokens().size();
-        worker.reportsStaleTermSinceNanos =
-                reportsStaleTerm ? Math.min(worker.reportsStaleTermSinceNanos, host.now()) : NEVER;
+                < pollRequest.fencingTokensInUse().size();
+        worker.workingOnEndedTermSinceNanos =
+                reportsStaleTerm ? Math.min(worker.workingOnEndedTermSinceNanos, host.now()) : NEVER;
         long pollAfter = defaultPollIntervalNanos();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
-        for (TermAssignment each : assignments.values()) {
+        for (TermAssignment each : assignmentByTerm.values()) {
             Duration validFor = mayGrantValidity(each, pollRequest, worker.sequenceNumber)
                     ? grantValidity(each, pollRequest)
                     : Duration.ZERO;
@@ -228,15 +228,15 @@ public class WorkerCoordinator {
                 pollAfter = Math.min(pollAfter, policy.onPollForExpiredTerm(this, each));
             }
         }
-        worker.responsiveUntilNanos = host.now() + pollAfter + WORKER_GRACE_PERIOD_NANOS;
-        history = pollRequest.runsOnce() && history != History.LASTING ? History.ONCE : History.LASTING;
+        worker.responsiveUntilNanos = host.now() + pollAfter + WORKER_RESPONSE_GRACE_PERIOD_NANOS;
+        workerHistory = pollRequest.runsOnce() && workerHistory != History.LONG_RUNNING ? History.ONE_SHOT_ONLY : History.LONG_RUNNING;
         update();
         return new PollResponse(validity, Duration.ofNanos(pollAfter));
     }
 
     /** Whether the poll lists the term's fencing token, which means that the worker is working under that term. */
     static boolean isListedInPoll(TermAssignment assignment, PollRequest pollRequest) {
-        return pollRequest.fencingTokens().contains(assignment.term.fencingToken());
+        return pollRequest.fencingTokensInUse().contains(assignment.term.fencingToken());
     }
 
     /**
@@ -262,27 +262,27 @@ public class WorkerCoordinator {
     boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
         boolean acceptsTerm = policy.acceptsNewTerm(this, pollRequest);
         boolean isOwn = assignment.belongsTo(pollRequest.workerId());
-        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.lastWorkerSequenceAtDisconnect;
+        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.newestWorkerSequenceAtDisconnect;
         return switch (assignment.phase) {
             case UNASSIGNED -> acceptsTerm;
             case WORKER_UNKNOWN -> isListedInPoll(assignment, pollRequest);
             case ASSIGNED -> isOwn ? policy.mayExtendValidity(this, assignment, pollRequest) : replacesCrashed;
-            case UNRESPONSIVE -> policy.mayContinueLapsedTerm(this, assignment, pollRequest);
-            case EXPIRED -> replacesCrashed || policy.mayContinueLapsedTerm(this, assignment, pollRequest);
+            case UNRESPONSIVE -> policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
+            case EXPIRED -> replacesCrashed || policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
             case ENDED -> false;
         };
     }
 
     /**
      * Whether this worker is still working under a term that has ended, and has done so for longer than
-     * {@link #WORKER_GRACE_PERIOD_NANOS}.
+     * {@link #WORKER_RESPONSE_GRACE_PERIOD_NANOS}.
      */
-    boolean hasHungRound(String id) {
-        return hasHungRound(getOrCreateWorker(id));
+    boolean isStuckOnEndedTerm(String id) {
+        return isStuckOnEndedTerm(getOrCreateWorker(id));
     }
 
-    private boolean hasHungRound(Worker worker) {
-        return host.now() - WORKER_GRACE_PERIOD_NANOS > worker.reportsStaleTermSinceNanos;
+    private boolean isStuckOnEndedTerm(Worker worker) {
+        return host.now() - WORKER_RESPONSE_GRACE_PERIOD_NANOS > worker.workingOnEndedTermSinceNanos;
     }
 
     /** The nanoseconds until {@code lockDelay} has passed since the assignment expired; negative after that. */
@@ -292,7 +292,7 @@ public class WorkerCoordinator {
 
     /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
     Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
-        boolean isStopping = assignment.unextendedHandOverEndNanos != NEVER && isListedInPoll(assignment, pollRequest);
+        boolean isStopping = assignment.originalHandOverDeadlineNanos != NEVER && isListedInPoll(assignment, pollRequest);
         Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
         if (validFor.isPositive()) {
             assignment.assignedAtNanos =
@@ -303,8 +303,8 @@ public class WorkerCoordinator {
             assignment.validUntilNanos = Math.max(assignment.validUntilNanos, deadlineAfter(validFor));
             assignment.pollDueAtNanos =
                     host.now() + Math.min(assignment.term.untilRenewal().toNanos(), MAX_POLL_INTERVAL_NANOS);
-            assignment.lastWorkerSequenceAtDisconnect = NEVER;
-            assignment.hasNoStandby = false;
+            assignment.newestWorkerSequenceAtDisconnect = NEVER;
+            assignment.foundNoStandbyPod = false;
         }
         return validFor;
     }
@@ -312,15 +312,15 @@ public class WorkerCoordinator {
     /** Reserves the term for its worker for one lease duration from now. */
     void reserveForWorker(TermAssignment assignment) {
         assignment.term.reserveForWorker();
-        assignment.reservedUntilNanos = deadlineAfter(assignment.term.remainingWorkerReservation());
+        assignment.reservedForWorkerUntilNanos = deadlineAfter(assignment.term.remainingWorkerReservation());
     }
 
     /**
      * Records whether the program that holdfast-run supervises failed at its last start. Each request from holdfast-run
      * carries this flag. The next {@link #update} reports it.
      */
-    public void recordSupervisorStartResult(boolean hasFailed) {
-        hasFailedToStart = hasFailed;
+    public void recordSupervisedProgramStartResult(boolean hasFailed) {
+        hasSupervisedProgramFailedToStart = hasFailed;
     }
 
     /**
@@ -331,13 +331,13 @@ public class WorkerCoordinator {
     public Runnable beginAnonymousRequest() {
         anonymousRequests.onRequestStart(host.now());
         if (haveAllOneShotWorkersExited()) {
-            history = History.NONE;
+            workerHistory = History.NONE;
             update();
         }
-        refreshDemand();
+        refreshLockDemand();
         return () -> {
             anonymousRequests.onRequestEnd(host.now());
-            refreshDemand();
+            refreshLockDemand();
         };
     }
 
@@ -346,9 +346,9 @@ public class WorkerCoordinator {
      * lock. Otherwise it schedules an update for the time of the next such change. Most requests change nothing, and so
      * avoid the cost of an update.
      */
-    private void refreshDemand() {
+    private void refreshLockDemand() {
         long now = host.now();
-        if (currentDemand(lastReport.status()) != lastReport.demand()) {
+        if (currentLockDemand(lastReport.status()) != lastReport.demand()) {
             update();
         } else if (anonymousRequests.nextDemandChangeNanos(now) != NEVER) {
             host.scheduleUpdateWithin(anonymousRequests.nextDemandChangeNanos(now) - now);
@@ -359,19 +359,19 @@ public class WorkerCoordinator {
      * How persistently the application requests the lock. Requests without a worker id count only if the pod has had no
      * worker. In a pod that uses workers, they may just be health checks.
      */
-    private Demand currentDemand(Status status) {
+    private Demand currentLockDemand(Status status) {
         return switch (status) {
-            case UNUSED -> anonymousRequests.demand(host.now());
-            case PRESENT -> Demand.STEADY;
-            case LEAVING, ABSENT -> Demand.OCCASIONAL;
+            case NO_WORKER_HISTORY -> anonymousRequests.demand(host.now());
+            case WORKER_AVAILABLE -> Demand.STEADY;
+            case WORKERS_GONE_SEEKING_STANDBY, WORKERS_GONE -> Demand.OCCASIONAL;
         };
     }
 
     /** Whether all workers of this pod were holdfast-run with {@code --once}, have exited, and have no term. */
     boolean haveAllOneShotWorkersExited() {
-        return history == History.ONCE
+        return workerHistory == History.ONE_SHOT_ONLY
                 && workersById.isEmpty()
-                && assignments.keySet().stream().allMatch(term -> term.worker().isEmpty());
+                && assignmentByTerm.keySet().stream().allMatch(term -> term.worker().isEmpty());
     }
 
     /**
@@ -380,8 +380,8 @@ public class WorkerCoordinator {
      * the old call still hangs, nobody would work on it.
      */
     public boolean acceptsShards() {
-        return backOff.acceptsShards()
-                && !(anyResponsiveWorkerMatches(this::hasHungRound) && host.hasOtherRosterMember(true));
+        return shardBackOff.acceptsShards()
+                && !(anyResponsiveWorkerMatches(this::isStuckOnEndedTerm) && host.hasOtherPodInShardRoster(true));
     }
 
     /**
@@ -389,26 +389,26 @@ public class WorkerCoordinator {
      * it before {@link #resign}.
      */
     public void onShardResigning(String id, int shard, ActiveTerm term) {
-        TermAssignment assignment = assignments.get(term);
+        TermAssignment assignment = assignmentByTerm.get(term);
         if (assignment != null
                 && assignment.belongsTo(id)
-                && assignment.hasValidity()
+                && assignment.mayHaveUnexpiredValidity()
                 && !term.isHandingOver()
                 && getOrCreateWorker(id).wantsNewTerm) {
-            backOff.onFailure(id, shard, assignment.assignedAtNanos);
+            shardBackOff.onFailure(id, shard, assignment.assignedAtNanos);
         }
     }
 
     /** Whether this pod has temporarily withdrawn from the lock's shards, because none of its workers took them. */
     public boolean isBackingOffWithoutWorker() {
-        return backOff.isBackingOffWithoutWorker();
+        return shardBackOff.isBackingOffWithoutWorker();
     }
 
     /** Returns the remaining validity of each term of this worker, without extending it. */
     public Map<ActiveTerm, Duration> remainingValidityOf(String id) {
         Map<ActiveTerm, Duration> validity = new HashMap<>();
-        for (TermAssignment each : assignments.values()) {
-            if (each.hasValidity() && each.belongsTo(id)) {
+        for (TermAssignment each : assignmentByTerm.values()) {
+            if (each.mayHaveUnexpiredValidity() && each.belongsTo(id)) {
                 Duration own = timeUntil(each.validUntilNanos);
                 Duration saved = each.term.promisedFor();
                 validity.put(each.term, own.compareTo(saved) < 0 ? own : saved);
@@ -422,14 +422,14 @@ public class WorkerCoordinator {
      * limit, a health check could keep the lock on behalf of a frozen worker.
      */
     public Optional<Duration> anonymousValidityLimit(ActiveTerm term) {
-        TermAssignment assignment = assignments.get(term);
+        TermAssignment assignment = assignmentByTerm.get(term);
         if (assignment == null || term.worker().isEmpty()) {
             return Optional.empty();
         }
         boolean isOverdue = host.now() >= assignment.pollDueAtNanos
-                && policy.capsValidityWhenWorkerIsOverdue()
-                && lastReport.status() != Status.ABSENT;
-        long limit = Math.min(assignment.unextendedHandOverEndNanos, isOverdue ? assignment.validUntilNanos : NEVER);
+                && policy.capsAnonymousValidityWhenWorkerIsOverdue()
+                && lastReport.status() != Status.WORKERS_GONE;
+        long limit = Math.min(assignment.originalHandOverDeadlineNanos, isOverdue ? assignment.validUntilNanos : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(timeUntil(limit));
     }
 
@@ -444,7 +444,7 @@ public class WorkerCoordinator {
         getOrCreateWorker(id).wantsNewTerm |= policy.wantsNewTermAfterResigning();
         // Check the worker id, not just the fencing token. Older sidecar versions gave the token to all workers of the
         // pod.
-        Optional<TermAssignment> own = term.map(assignments::get).filter(assignment -> assignment.belongsTo(id));
+        Optional<TermAssignment> own = term.map(assignmentByTerm::get).filter(assignment -> assignment.belongsTo(id));
         own.ifPresent(assignment -> assignment.phase = Phase.ENDED);
         update();
         return own.isPresent();
@@ -453,17 +453,17 @@ public class WorkerCoordinator {
     /** Records that a worker wants no more shards. Returns whether it was this pod's last worker. */
     public boolean removeShardWorker(String id) {
         setWantsNewTerm(id, false);
-        getOrCreateWorker(id).hasLeft = true;
+        getOrCreateWorker(id).hasStoppedShardWork = true;
         update();
         // Check the assignments too: after a sidecar restart, a worker can own shards before its first poll.
-        return !anyResponsiveWorkerMatches(other -> !other.hasLeft)
-                && assignments.values().stream()
+        return !anyResponsiveWorkerMatches(other -> !other.hasStoppedShardWork)
+                && assignmentByTerm.values().stream()
                         .noneMatch(assignment -> assignment.hasActiveWorker() && !assignment.belongsTo(id));
     }
 
     private void setWantsNewTerm(String id, boolean wantsNewTerm) {
         if (getOrCreateWorker(id).wantsNewTerm && !wantsNewTerm) {
-            backOff.onWorkerStopping(id);
+            shardBackOff.onWorkerStopping(id);
         }
         getOrCreateWorker(id).wantsNewTerm = wantsNewTerm;
     }
@@ -481,7 +481,7 @@ public class WorkerCoordinator {
     public void onConnected(String id) {
         getOrCreateWorker(id).openConnections++;
         crashLoopDetector.retractCrash(id);
-        assignmentsOf(id).forEach(each -> each.lastWorkerSequenceAtDisconnect = NEVER);
+        assignmentsOf(id).forEach(each -> each.newestWorkerSequenceAtDisconnect = NEVER);
     }
 
     /**
@@ -498,9 +498,9 @@ public class WorkerCoordinator {
                 policy.onCrashLoop();
             }
             for (TermAssignment each : own) {
-                each.endReservation(host.now());
-                each.lastWorkerSequenceAtDisconnect =
-                        isCrashLoop ? TermAssignment.NO_REPLACEMENT : lastWorkerSequenceNumber;
+                each.endWorkerReservation(host.now());
+                each.newestWorkerSequenceAtDisconnect =
+                        isCrashLoop ? TermAssignment.NO_REPLACEMENT_WORKER_ALLOWED : lastWorkerSequenceNumber;
             }
         }
         update();
@@ -510,11 +510,11 @@ public class WorkerCoordinator {
         return policy.detectsCrashLoops()
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
-                && (cause != DisconnectCause.BY_EXIT || host.now() - assignment.assignedAtNanos < MIN_UPTIME_NANOS);
+                && (cause != DisconnectCause.BY_GRACEFUL_EXIT || host.now() - assignment.assignedAtNanos < MIN_UPTIME_FOR_CLEAN_EXIT_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {
-        return assignments.values().stream().filter(each -> each.belongsTo(id)).toList();
+        return assignmentByTerm.values().stream().filter(each -> each.belongsTo(id)).toList();
     }
 
     /**
@@ -529,18 +529,18 @@ public class WorkerCoordinator {
         long next = Math.min(
                 anonymousRequests.nextDemandChangeNanos(now),
                 now < crashLoopDetector.crashLoopEndNanos() ? crashLoopDetector.crashLoopEndNanos() : NEVER);
-        for (TermAssignment each : assignments.values()) {
+        for (TermAssignment each : assignmentByTerm.values()) {
             if (each.hasWorker()) {
-                next = Math.min(next, each.hasValidity() ? each.validUntilNanos : each.expiresAtNanos());
-            } else if (policy.offersIdleTerms() && isTermIdle(each)) {
+                next = Math.min(next, each.mayHaveUnexpiredValidity() ? each.validUntilNanos : each.expiresAtNanos());
+            } else if (policy.offersWorkerlessTermsToOtherPods() && isTermWithoutAvailableWorker(each)) {
                 offerToOtherPods(each);
                 next = Math.min(next, each.nextStandbyCheckNanos);
             }
         }
-        if (backOff.shouldYieldShards()) {
-            assignments.keySet().forEach(term -> term.handOver(false));
+        if (shardBackOff.shouldYieldShards()) {
+            assignmentByTerm.keySet().forEach(term -> term.handOver(false));
         }
-        if (backOff.update(anyResponsiveWorkerMatches(_ -> true))) {
+        if (shardBackOff.update(anyResponsiveWorkerMatches(_ -> true))) {
             next = Math.min(next, now + STANDBY_CHECK_INTERVAL_NANOS);
         }
         for (Worker each : workersById.values()) {
@@ -550,49 +550,49 @@ public class WorkerCoordinator {
             host.scheduleUpdateWithin(next - now);
         }
         if (haveAllOneShotWorkersExited()) {
-            hasFailedToStart = false;
-            host.endSupervision();
+            hasSupervisedProgramFailedToStart = false;
+            host.onLastOneShotWorkerExited();
         }
         Status status = computeStatus(hasNoAvailableWorker);
         reportIfChanged(new WorkerReport(
-                status, history, now < crashLoopDetector.crashLoopEndNanos(), hasFailedToStart, currentDemand(status)));
+                status, workerHistory, now < crashLoopDetector.crashLoopEndNanos(), hasSupervisedProgramFailedToStart, currentLockDemand(status)));
     }
 
     private Status computeStatus(boolean hasNoAvailableWorker) {
-        if (history == History.NONE) {
-            return Status.UNUSED;
+        if (workerHistory == History.NONE) {
+            return Status.NO_WORKER_HISTORY;
         }
-        boolean isLookingForStandby = policy.isLookingForStandby(assignments.values());
-        return !hasNoAvailableWorker ? Status.PRESENT : isLookingForStandby ? Status.LEAVING : Status.ABSENT;
+        boolean isLookingForStandby = policy.isLookingForStandby(assignmentByTerm.values());
+        return !hasNoAvailableWorker ? Status.WORKER_AVAILABLE : isLookingForStandby ? Status.WORKERS_GONE_SEEKING_STANDBY : Status.WORKERS_GONE;
     }
 
     /** Adds and removes assignments to match the terms that the pod holds, and applies their timeouts. */
     private void syncAssignments() {
-        List<ActiveTerm> terms = host.terms();
-        if (assignments.keySet().retainAll(Set.copyOf(terms))) {
-            host.wakeWorkers();
+        List<ActiveTerm> terms = host.heldTerms();
+        if (assignmentByTerm.keySet().retainAll(Set.copyOf(terms))) {
+            host.notifyWorkersToPoll();
         }
         for (ActiveTerm term : terms) {
-            TermAssignment assignment = assignments.get(term);
+            TermAssignment assignment = assignmentByTerm.get(term);
             if (assignment == null) {
                 assignment = new TermAssignment(term);
-                assignments.put(term, assignment);
+                assignmentByTerm.put(term, assignment);
                 requestPolls();
             }
-            if (assignment.unextendedHandOverEndNanos == NEVER && term.isHandingOver()) {
-                assignment.unextendedHandOverEndNanos = deadlineAfter(term.promisedFor());
-                host.wakeWorkers();
+            if (assignment.originalHandOverDeadlineNanos == NEVER && term.isHandingOver()) {
+                assignment.originalHandOverDeadlineNanos = deadlineAfter(term.promisedFor());
+                host.notifyWorkersToPoll();
             }
             if (assignment.hasWorker() && host.now() >= assignment.expiresAtNanos()) {
                 expire(assignment);
-            } else if (assignment.hasValidity() && host.now() >= assignment.validUntilNanos) {
+            } else if (assignment.mayHaveUnexpiredValidity() && host.now() >= assignment.validUntilNanos) {
                 assignment.phase = Phase.UNRESPONSIVE;
             }
         }
     }
 
     void expire(TermAssignment assignment) {
-        assignment.phase = history == History.NONE ? Phase.UNASSIGNED : Phase.EXPIRED;
+        assignment.phase = workerHistory == History.NONE ? Phase.UNASSIGNED : Phase.EXPIRED;
         if (assignment.phase == Phase.EXPIRED) {
             policy.onExpired(this, assignment);
         }
@@ -601,28 +601,28 @@ public class WorkerCoordinator {
 
     /**
      * Tells the connected workers to poll now, because a term needs a worker. Those that do not poll within
-     * {@link #WORKER_GRACE_PERIOD_NANOS} count as unresponsive, even if their regular poll is not due yet.
+     * {@link #WORKER_RESPONSE_GRACE_PERIOD_NANOS} count as unresponsive, even if their regular poll is not due yet.
      */
     private void requestPolls() {
         for (Worker each : workersById.values()) {
             each.responsiveUntilNanos = Math.min(
                     each.responsiveUntilNanos,
-                    each.openConnections > 0 ? host.now() + WORKER_GRACE_PERIOD_NANOS : NEVER);
+                    each.openConnections > 0 ? host.now() + WORKER_RESPONSE_GRACE_PERIOD_NANOS : NEVER);
         }
-        host.wakeWorkers();
+        host.notifyWorkersToPoll();
     }
 
     /** Offers a term without a worker to other pods, at most once per {@link #STANDBY_CHECK_INTERVAL_NANOS}. */
     void offerToOtherPods(TermAssignment assignment) {
         if (host.now() >= assignment.nextStandbyCheckNanos) {
             assignment.nextStandbyCheckNanos = host.now() + STANDBY_CHECK_INTERVAL_NANOS;
-            policy.offerIdleTerm(this, assignment);
+            policy.offerWorkerlessTermToOtherPods(this, assignment);
         }
     }
 
-    void onStandbyCheck(TermAssignment assignment, boolean isWaiting) {
-        if (isTermIdle(assignment)) {
-            assignment.hasNoStandby = !isWaiting;
+    void onStandbyPodCheckResult(TermAssignment assignment, boolean isWaiting) {
+        if (isTermWithoutAvailableWorker(assignment)) {
+            assignment.foundNoStandbyPod = !isWaiting;
             if (isWaiting) {
                 handOverTerm(assignment);
             }
@@ -640,7 +640,7 @@ public class WorkerCoordinator {
      * Whether the term has no worker, and no worker in this pod could take it. A standby worker in this pod is
      * preferred over another pod, because that pod may have no worker yet.
      */
-    private boolean isTermIdle(TermAssignment assignment) {
+    private boolean isTermWithoutAvailableWorker(TermAssignment assignment) {
         return (assignment.phase == Phase.EXPIRED || assignment.phase == Phase.UNASSIGNED) && hasNoAvailableWorker();
     }
 
@@ -649,9 +649,9 @@ public class WorkerCoordinator {
      * that is still finishing the work of an ended term cannot take one.
      */
     boolean hasNoAvailableWorker() {
-        return history != History.NONE
-                && assignments.values().stream().noneMatch(TermAssignment::hasWorker)
-                && !anyResponsiveWorkerMatches(each -> each.wantsNewTerm || policy.countsWorkersThatWantNoTerm());
+        return workerHistory != History.NONE
+                && assignmentByTerm.values().stream().noneMatch(TermAssignment::hasWorker)
+                && !anyResponsiveWorkerMatches(each -> each.wantsNewTerm || policy.treatsWorkerWantingNoTermAsAvailable());
     }
 
     private boolean anyResponsiveWorkerMatches(Predicate<Worker> test) {

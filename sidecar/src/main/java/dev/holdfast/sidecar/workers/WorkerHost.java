@@ -14,7 +14,7 @@ public interface WorkerHost {
     long now();
 
     /** The terms that this pod holds now: at most one for a Leader lock, and one for each owned shard. */
-    List<ActiveTerm> terms();
+    List<ActiveTerm> heldTerms();
 
     Duration leaseDuration();
 
@@ -24,10 +24,10 @@ public interface WorkerHost {
     void scheduleUpdateWithin(long nanos);
 
     /** Tells all connected workers to poll. */
-    void wakeWorkers();
+    void notifyWorkersToPoll();
 
     /** Checks asynchronously whether another pod that is able to work is waiting for the lock. */
-    void checkForStandby(Consumer<Boolean> result);
+    void checkForStandbyPod(Consumer<Boolean> result);
 
     /**
      * Whether another pod is in the shard roster, the list in Redis of the pods that share the lock's shards. Only for
@@ -35,31 +35,31 @@ public interface WorkerHost {
      *
      * @param mustAcceptShards whether to count only pods that accept more shards
      */
-    boolean hasOtherRosterMember(boolean mustAcceptShards);
+    boolean hasOtherPodInShardRoster(boolean mustAcceptShards);
 
     /**
-     * Whether another pod accepts more shards and does not {@linkplain #reportFailing report that it is failing}. Only
+     * Whether another pod accepts more shards and does not {@linkplain #reportFailingToOtherPods report that it is failing}. Only
      * for a Shards lock.
      *
      * @param minAge how long a pod must have been in the roster to count
      */
-    boolean hasHealthyRosterMember(Duration minAge);
+    boolean hasOtherHealthyPodInShardRoster(Duration minAge);
 
     /** Reports to the other pods whether most of this pod's shards have recently failed. Only for a Shards lock. */
-    void reportFailing(boolean isFailing);
+    void reportFailingToOtherPods(boolean isFailing);
 
     /**
      * Hands over all shards, and removes this pod from the list of pods that share them. For the given time, the pod
      * does not rejoin even if its application asks for shards. A later call replaces that time, so zero lets it rejoin.
      * Only for a Shards lock.
      */
-    void leaveRosterFor(Duration time);
+    void leaveShardRosterFor(Duration time);
 
     /**
      * Called when the last {@code holdfast-run --once} has exited, so that the election stops treating the application
      * as supervised by holdfast-run. May be called repeatedly.
      */
-    void endSupervision();
+    void onLastOneShotWorkerExited();
 
     void onReport(WorkerReport report);
 }

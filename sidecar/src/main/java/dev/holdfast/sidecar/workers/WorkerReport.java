@@ -4,13 +4,13 @@ package dev.holdfast.sidecar.workers;
  * A snapshot of one lock's workers, which {@link WorkerCoordinator} reports to the rest of the sidecar.
  *
  * @param isCrashLooping whether two workers have recently crashed within ten minutes of each other
- * @param hasFailedToStart whether the program under holdfast-run failed at its last start
+ * @param hasSupervisedProgramFailedToStart whether the program under holdfast-run failed at its last start
  */
 public record WorkerReport(
-        Status status, History history, boolean isCrashLooping, boolean hasFailedToStart, Demand demand) {
+        Status status, History history, boolean isCrashLooping, boolean hasSupervisedProgramFailedToStart, Demand demand) {
 
     /** The state of a new pod. {@link WorkerCoordinator} starts from this state, and reports only changes. */
-    public static final WorkerReport INITIAL = new WorkerReport(Status.UNUSED, History.NONE, false, false, Demand.NONE);
+    public static final WorkerReport INITIAL = new WorkerReport(Status.NO_WORKER_HISTORY, History.NONE, false, false, Demand.NONE);
 
     /** How persistently the application requests a Leader lock, with or without workers. */
     public enum Demand {
@@ -27,13 +27,13 @@ public record WorkerReport(
         /**
          * The application has not used workers for this lock, so the sidecar holds the lock on behalf of the whole pod.
          */
-        UNUSED,
+        NO_WORKER_HISTORY,
         /** A worker has a term, or could take one. */
-        PRESENT,
+        WORKER_AVAILABLE,
         /** All workers have exited or are unresponsive, and this pod is looking for a standby to take over its term. */
-        LEAVING,
+        WORKERS_GONE_SEEKING_STANDBY,
         /** All workers have exited or are unresponsive. If this pod holds the lock, no other pod can take over. */
-        ABSENT
+        WORKERS_GONE
     }
 
     /**
@@ -46,15 +46,15 @@ public record WorkerReport(
          * All workers were holdfast-run with {@code --once}. After they have exited, a request without a worker id
          * resets the history to {@link #NONE}.
          */
-        ONCE,
+        ONE_SHOT_ONLY,
         /**
          * The pod has had a long-running worker, which is any worker other than {@code holdfast-run --once}. This value
          * is never reset.
          */
-        LASTING
+        LONG_RUNNING
     }
 
     public boolean areAllWorkersGone() {
-        return status == Status.LEAVING || status == Status.ABSENT;
+        return status == Status.WORKERS_GONE_SEEKING_STANDBY || status == Status.WORKERS_GONE;
     }
 }

@@ -257,7 +257,7 @@ class WorkerRoutesTest {
             other.stand(Standing.DEGRADED);
             other.start();
 
-            await().until(() -> pod.statuses.contains(Status.ABSENT));
+            await().until(() -> pod.statuses.contains(Status.WORKERS_GONE));
             await().during(Duration.ofSeconds(2)).until(() -> pod.election.leadership() instanceof Leadership.Leading);
             other.stand(Standing.WORKS);
 
@@ -306,9 +306,9 @@ class WorkerRoutesTest {
             long token = pod.worker("a").lead();
             pod.worker("a").poll(token);
 
-            await().until(() -> pod.statuses.contains(Status.ABSENT));
+            await().until(() -> pod.statuses.contains(Status.WORKERS_GONE));
 
-            assertThat(pod.statuses).containsExactly(Status.PRESENT, Status.LEAVING, Status.ABSENT);
+            assertThat(pod.statuses).containsExactly(Status.WORKER_AVAILABLE, Status.WORKERS_GONE_SEEKING_STANDBY, Status.WORKERS_GONE);
             assertThat(pod.withoutId("").getLong("fencingToken")).isEqualTo(token);
             assertThat(pod.worker("b").lead()).isGreaterThan(token);
         }

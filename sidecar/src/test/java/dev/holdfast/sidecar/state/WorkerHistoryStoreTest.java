@@ -29,14 +29,14 @@ class WorkerHistoryStoreTest {
         Files.writeString(file, "payments\n");
         WorkerHistoryStore seen = start();
 
-        seen.put("payments", History.LASTING);
-        seen.put("reports", History.ONCE);
-        seen.put("setup", History.ONCE);
+        seen.put("payments", History.LONG_RUNNING);
+        seen.put("reports", History.ONE_SHOT_ONLY);
+        seen.put("setup", History.ONE_SHOT_ONLY);
         seen.put("setup", History.NONE);
 
         await().untilAsserted(() -> {
             assertThat(file).hasContent("payments\nreports\nreports once\n");
-            assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("payments", History.LASTING, "reports", History.ONCE));
+            assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("payments", History.LONG_RUNNING, "reports", History.ONE_SHOT_ONLY));
         });
     }
 
@@ -44,7 +44,7 @@ class WorkerHistoryStoreTest {
     void fileOfAReleasedSidecarOpens() throws IOException {
         Files.copy(Path.of("../compatibility/eaf571bc/saved-leases/workers"), file);
 
-        assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("reports", History.LASTING, "workers", History.LASTING));
+        assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("reports", History.LONG_RUNNING, "workers", History.LONG_RUNNING));
     }
 
     @Test
@@ -52,7 +52,7 @@ class WorkerHistoryStoreTest {
         Files.copy(Path.of("../compatibility/bfff8980/saved-leases/workers"), file);
 
         assertThat(start().workerHistoryByLock())
-                .isEqualTo(Map.of("payments", History.LASTING, "reports", History.LASTING, "setup", History.ONCE));
+                .isEqualTo(Map.of("payments", History.LONG_RUNNING, "reports", History.LONG_RUNNING, "setup", History.ONE_SHOT_ONLY));
     }
 
     @Test

@@ -101,10 +101,10 @@ class WorkerCoordinatorTest {
     @Test
     void restartedStandbyKnowsThatItsWorkersHaveGone() {
         new WorkerCoordinator(LockKind.LEADER, lock, History.NONE).update();
-        assertThat(lock.status).isEqualTo(Status.UNUSED);
+        assertThat(lock.status).isEqualTo(Status.NO_WORKER_HISTORY);
 
-        new WorkerCoordinator(LockKind.LEADER, lock, History.LASTING).update();
-        assertThat(lock.status).isEqualTo(Status.ABSENT);
+        new WorkerCoordinator(LockKind.LEADER, lock, History.LONG_RUNNING).update();
+        assertThat(lock.status).isEqualTo(Status.WORKERS_GONE);
     }
 
     @Test
@@ -219,7 +219,7 @@ class WorkerCoordinatorTest {
 
     @Test
     void podWithoutWorkersStaysAwayFromShardsForLongerEachTime() {
-        WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.SHARDS, lock, History.LASTING);
+        WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.SHARDS, lock, History.LONG_RUNNING);
         lock.hasStandby = true;
         List<Long> minutes = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
@@ -304,7 +304,7 @@ class WorkerCoordinatorTest {
 
     @Test
     void lastPodKeepsShardsForRequestsWithoutAnId() {
-        WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.SHARDS, lock, History.LASTING);
+        WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.SHARDS, lock, History.LONG_RUNNING);
         lock.hasStandby = true;
         giveBackAShard(workerCoordinator);
 
@@ -326,12 +326,12 @@ class WorkerCoordinatorTest {
         workerCoordinator.beginAnonymousRequest().run();
         assertThat(lock.isSupervised).isTrue();
         workerCoordinator.onDisconnected("a", DisconnectCause.BY_WORKER);
-        assertThat(lock.status).isEqualTo(Status.ABSENT);
+        assertThat(lock.status).isEqualTo(Status.WORKERS_GONE);
 
         workerCoordinator.beginAnonymousRequest().run();
 
         assertThat(lock.status).isEqualTo(after);
-        assertThat(lock.isSupervised).isEqualTo(after != Status.UNUSED);
+        assertThat(lock.isSupervised).isEqualTo(after != Status.NO_WORKER_HISTORY);
     }
 
     @Test

@@ -21,7 +21,7 @@ final class ModelLock implements WorkerHost {
     boolean standbyTakesShards = true;
     int standbyChecks;
     int wakeUps;
-    WorkerReport.Status status = WorkerReport.Status.UNUSED;
+    WorkerReport.Status status = WorkerReport.Status.NO_WORKER_HISTORY;
     WorkerReport.History history = WorkerReport.History.NONE;
     WorkerReport.Demand demand = WorkerReport.Demand.NONE;
     boolean isCrashLooping;
@@ -79,7 +79,7 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public List<ActiveTerm> terms() {
+    public List<ActiveTerm> heldTerms() {
         return List.copyOf(held);
     }
 
@@ -99,38 +99,38 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public void wakeWorkers() {
+    public void notifyWorkersToPoll() {
         wakeUps++;
     }
 
     @Override
-    public void checkForStandby(Consumer<Boolean> result) {
+    public void checkForStandbyPod(Consumer<Boolean> result) {
         standbyChecks++;
         replies.add(() -> result.accept(hasStandby));
     }
 
     @Override
-    public boolean hasOtherRosterMember(boolean thatTakes) {
+    public boolean hasOtherPodInShardRoster(boolean thatTakes) {
         return hasStandby && (standbyTakesShards || !thatTakes);
     }
 
     @Override
-    public boolean hasHealthyRosterMember(Duration minAge) {
-        return hasOtherRosterMember(true);
+    public boolean hasOtherHealthyPodInShardRoster(Duration minAge) {
+        return hasOtherPodInShardRoster(true);
     }
 
     @Override
-    public void reportFailing(boolean isFailing) {
+    public void reportFailingToOtherPods(boolean isFailing) {
         // The model of the other pods reads no roster.
     }
 
     @Override
-    public void leaveRosterFor(Duration time) {
+    public void leaveShardRosterFor(Duration time) {
         roster.resign(time.toMillis());
     }
 
     @Override
-    public void endSupervision() {
+    public void onLastOneShotWorkerExited() {
         isSupervised = false;
     }
 

@@ -233,7 +233,7 @@ final class WorkerSimulation {
             lock.held.forEach(term -> term.worker = "");
             lock.held.forEach(ModelTerm::cancelWorkerReservation);
             lock.history = History.NONE;
-            lock.status = Status.UNUSED;
+            lock.status = Status.NO_WORKER_HISTORY;
             hasHadWorkers = false;
             shards.forEach(shard -> shard.worker = null);
         }
@@ -242,7 +242,7 @@ final class WorkerSimulation {
     private void restartSidecar() {
         boolean hadWorkers = lock.history != History.NONE;
         boolean resumesWorker = lock.held.stream().anyMatch(term -> !term.worker.isEmpty());
-        lock.status = hadWorkers || resumesWorker ? Status.PRESENT : Status.UNUSED;
+        lock.status = hadWorkers || resumesWorker ? Status.WORKER_AVAILABLE : Status.NO_WORKER_HISTORY;
         lock.restart();
         sidecar = Optional.of(fault.createWithFault(kind, lock, lock.history));
         lastFaultAt = lock.millis;
@@ -272,7 +272,7 @@ final class WorkerSimulation {
     /** What the elections of all pods do. */
     private void elect(Shard shard) {
         ModelTerm term = shard.term;
-        boolean hasGone = lock.status == Status.LEAVING || lock.status == Status.ABSENT;
+        boolean hasGone = lock.status == Status.WORKERS_GONE_SEEKING_STANDBY || lock.status == Status.WORKERS_GONE;
         boolean campaigns = kind != LockKind.SHARDS || lock.roster.acceptsShards();
         if (term != null) {
             if (kind == LockKind.SHARDS && !lock.roster.isMember() && !term.isHandingOver()) {
@@ -348,7 +348,7 @@ final class WorkerSimulation {
         long pollAfter = response.pollAfter().toMillis();
         require(pollAfter > 0 && pollAfter <= 3_400, WorkerRule.PROTOCOL, () -> "poll after " + pollAfter);
         require(
-                !pollRequest.wantsNewTerm() || lock.status == Status.PRESENT,
+                !pollRequest.wantsNewTerm() || lock.status == Status.WORKER_AVAILABLE,
                 WorkerRule.TRUE_STATUS,
                 lock.status::toString);
         for (ModelTerm term : lock.held) {
@@ -438,7 +438,7 @@ final class WorkerSimulation {
     }
 
     private void checkProgress(Shard shard) {
-        boolean isNewAgain = runsOnce && hasCallerWithoutId && lock.status == Status.UNUSED;
+        boolean isNewAgain = runsOnce && hasCallerWithoutId && lock.status == Status.NO_WORKER_HISTORY;
         boolean mayLeave = lock.hasStandby && kind != LockKind.WHEN_HELD && hasHadWorkers && !isNewAgain;
         boolean isWanted = mayLeave || workers.stream().anyMatch(it -> isHealthy(it) && it.wantsMore());
         // A pod that has resigned joins again only when its last shard has gone, which takes 30 seconds at most.
@@ -462,7 +462,7 @@ final class WorkerSimulation {
 
     private void checkStatus() {
         if (lock.millis > lastFaultAt + failover() && workers.stream().allMatch(it -> it.isFrozen)) {
-            require(lock.status != Status.PRESENT, WorkerRule.TRUE_STATUS, lock.status::toString);
+            require(lock.status != Status.WORKER_AVAILABLE, WorkerRule.TRUE_STATUS, lock.status::toString);
         }
     }
 

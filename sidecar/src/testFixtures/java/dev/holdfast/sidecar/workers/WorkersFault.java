@@ -114,8 +114,8 @@ enum WorkersFault {
         }
 
         @Override
-        void onStandbyCheck(TermAssignment it, boolean isWaiting) {
-            super.onStandbyCheck(it, isWaiting || fault == LEAVES_WITHOUT_A_STANDBY);
+        void onStandbyPodCheckResult(TermAssignment it, boolean isWaiting) {
+            super.onStandbyPodCheckResult(it, isWaiting || fault == LEAVES_WITHOUT_A_STANDBY);
         }
 
         @Override
