@@ -52,7 +52,7 @@ class PodViewTest {
         "noImage waits, FAILING, false",
         "noImage steady, WAITING, true",
         "delayed, FAILING, true",
-        "new steady, NEW, true",
+        "new steady, JUST_STARTED, true",
         "steady, STEADY, true",
         "steady finished, STEADY, true",
         "crashed, WAITING, true",
@@ -104,7 +104,7 @@ class PodViewTest {
 
     @ParameterizedTest
     @CsvSource({
-        "istio-proxy holdfast, '', FOLLOWS_PROBE",
+        "istio-proxy holdfast, '', WAITS_FOR_STARTUP_PROBE",
         "holdfast migrate, true, UNSTOPPABLE",
         "holdfast holdfast-wait migrate, true, ALLOWED",
         "holdfast holdfast-wait, '', BLOCKED"

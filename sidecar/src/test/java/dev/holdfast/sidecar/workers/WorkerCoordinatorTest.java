@@ -146,8 +146,8 @@ class WorkerCoordinatorTest {
     @CsvSource({
         "LEADER, BY_WORKER, 599000, true",
         "LEADER, BY_WORKER, 601000, false",
-        "LEADER, BY_EXIT, 1000, false",
-        "LEADER, BY_EXIT, 900, true",
+        "LEADER, BY_GRACEFUL_EXIT, 1000, false",
+        "LEADER, BY_GRACEFUL_EXIT, 900, true",
         "SHARDS, BY_WORKER, 0, true",
         "WHEN_HELD, BY_WORKER, 0, false"
     })
@@ -318,7 +318,7 @@ class WorkerCoordinatorTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"NONE, UNUSED", "LASTING, ABSENT"})
+    @CsvSource({"NONE, NO_WORKER_HISTORY", "LONG_RUNNING, WORKERS_GONE"})
     void podIsNewAgainOnlyIfEachWorkerHasRunOnce(History before, Status after) {
         WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.LEADER, lock, before);
         workerCoordinator.onConnected("a");

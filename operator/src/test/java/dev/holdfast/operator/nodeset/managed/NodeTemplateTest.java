@@ -40,26 +40,26 @@ class NodeTemplateTest {
     @ParameterizedTest
     @CsvSource({
         // new sets
-        "Preferred, none, ---, false, APART_PREFERRED",
-        "Required, none, ---, false, APART_REQUIRED",
+        "Preferred, none, ---, false, SEPARATE_HOSTS_PREFERRED",
+        "Required, none, ---, false, SEPARATE_HOSTS_REQUIRED",
         // an upgrade changes nothing without need
-        "Preferred, SKEW_PREFERRED, abc, false, SKEW_PREFERRED",
-        "Preferred, SKEW_PREFERRED, aaa, false, SKEW_PREFERRED",
-        "Required, SKEW_REQUIRED, a, false, SKEW_REQUIRED",
+        "Preferred, LEGACY_TOPOLOGY_SPREAD_PREFERRED, abc, false, LEGACY_TOPOLOGY_SPREAD_PREFERRED",
+        "Preferred, LEGACY_TOPOLOGY_SPREAD_PREFERRED, aaa, false, LEGACY_TOPOLOGY_SPREAD_PREFERRED",
+        "Required, LEGACY_TOPOLOGY_SPREAD_REQUIRED, a, false, LEGACY_TOPOLOGY_SPREAD_REQUIRED",
         // Required waits until no node needs a shared machine
-        "Required, SKEW_REQUIRED, aaa, false, SKEW_REQUIRED",
-        "Required, SKEW_REQUIRED, ab-, false, SKEW_REQUIRED",
-        "Required, APART_PREFERRED, aab, false, APART_PREFERRED",
-        "Required, SKEW_REQUIRED, abc, false, APART_REQUIRED",
-        "Required, APART_PREFERRED, abc, false, APART_REQUIRED",
+        "Required, LEGACY_TOPOLOGY_SPREAD_REQUIRED, aaa, false, LEGACY_TOPOLOGY_SPREAD_REQUIRED",
+        "Required, LEGACY_TOPOLOGY_SPREAD_REQUIRED, ab-, false, LEGACY_TOPOLOGY_SPREAD_REQUIRED",
+        "Required, SEPARATE_HOSTS_PREFERRED, aab, false, SEPARATE_HOSTS_PREFERRED",
+        "Required, LEGACY_TOPOLOGY_SPREAD_REQUIRED, abc, false, SEPARATE_HOSTS_REQUIRED",
+        "Required, SEPARATE_HOSTS_PREFERRED, abc, false, SEPARATE_HOSTS_REQUIRED",
         // and then stays
-        "Required, APART_REQUIRED, ab-, false, APART_REQUIRED",
+        "Required, SEPARATE_HOSTS_REQUIRED, ab-, false, SEPARATE_HOSTS_REQUIRED",
         // a node that moves can return if there is no room
-        "Required, SKEW_REQUIRED, aab, true, APART_PREFERRED",
-        "Preferred, SKEW_PREFERRED, aab, true, APART_PREFERRED",
+        "Required, LEGACY_TOPOLOGY_SPREAD_REQUIRED, aab, true, SEPARATE_HOSTS_PREFERRED",
+        "Preferred, LEGACY_TOPOLOGY_SPREAD_PREFERRED, aab, true, SEPARATE_HOSTS_PREFERRED",
         // Preferred frees a node that waits
-        "Preferred, APART_REQUIRED, ab-, false, APART_PREFERRED",
-        "Preferred, SKEW_REQUIRED, ab-, false, APART_PREFERRED",
+        "Preferred, SEPARATE_HOSTS_REQUIRED, ab-, false, SEPARATE_HOSTS_PREFERRED",
+        "Preferred, LEGACY_TOPOLOGY_SPREAD_REQUIRED, ab-, false, SEPARATE_HOSTS_PREFERRED",
     })
     void aNodeGetsARuleThatItCanMeet(
             String spread, String before, String machines, boolean isToMove, SpreadRule expected) {
