@@ -124,7 +124,7 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
         awaitPod(name);
     }
 
-    /** Applies a node set on these ports of the servers that {@link #startRedis} has started with the name {@code startRedis}. */
+    /** Applies a node set on these ports of the servers that {@link #startRedis} has started with the name {@code redis}. */
     void applyExternalNodeSet(String name, Duration maxLease, int... ports) {
         var endpoints = new StringBuilder();
         for (int port : ports) {

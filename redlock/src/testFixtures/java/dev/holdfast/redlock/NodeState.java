@@ -403,7 +403,7 @@ final class NodeState {
     /**
      * One step of bar.lua on one slot, without the successor's places. External nodes add nothing to it.
      *
-     * @param step {@code runPauseStep}, {@code lift}, an attempt to displace, or a displaced record that has expired
+     * @param step {@code bar}, {@code lift}, an attempt to displace, or a displaced record that has expired
      */
     void runPauseStep(String lock, String step, long now) {
         Entry at = entry(lock, now);

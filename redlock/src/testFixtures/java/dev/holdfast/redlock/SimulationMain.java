@@ -10,7 +10,7 @@ import java.util.function.LongFunction;
  *
  * <p>System properties: {@code simulation.schedules} (1,000,000), {@code simulation.first} (1, the first seed),
  * {@code simulation.threads} (2), {@code simulation.external} (false; external nodes, with each mistake in turn),
- * {@code simulation.clusters} (false; two clusters, with each scene in turn), {@code simulation.withEarlyAdmission} (false; the operator ends quarantines early).
+ * {@code simulation.clusters} (false; two clusters, with each scene in turn), {@code simulation.early} (false; the operator ends quarantines early).
  */
 final class SimulationMain {
 

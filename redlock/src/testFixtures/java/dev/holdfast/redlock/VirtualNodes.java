@@ -159,7 +159,7 @@ public final class VirtualNodes {
         rosterFaultRate = share;
     }
 
-    /** A full node only renews, releases and shows what it has, as the function {@code setFull} does. */
+    /** A full node only renews, releases and shows what it has, as the function {@code full} does. */
     public void setFull(int node, boolean isFull) {
         servers.get(node).isFull = isFull;
     }
