@@ -62,7 +62,8 @@ public record CandidateReport(Cause cause, String message) {
             Optional<Cause> byMessage = found.find()
                     ? findFirst(cause -> cause.messagePrefixCode.equals(found.group(1)))
                     : findFirst(cause -> !cause.legacyPhrase.isEmpty() && text.contains(cause.legacyPhrase));
-            return byMessage.or(() -> findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
+            return byMessage.or(() ->
+                    findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
         }
 
         private static Optional<Cause> findFirst(Predicate<Cause> matches) {

@@ -175,8 +175,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * Adds each node set that is missing from the files but used by a lock that was exported from a cluster. The added
      * set's {@code maxLeaseDuration} covers the longest lease of those locks.
      */
-    private static void addMissingNodeSetsOfExportedLocks(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
-            throws UsageException {
+    private static void addMissingNodeSetsOfExportedLocks(
+            Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets) throws UsageException {
         var maxLease = new LinkedHashMap<String, Duration>();
         for (var document : locks) {
             if (isExportedFromCluster(document)) {

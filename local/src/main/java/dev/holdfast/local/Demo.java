@@ -116,7 +116,8 @@ final class Demo {
             } catch (IOException e) {
                 throw new LauncherException("resigning failed: " + e.getMessage());
             }
-            var next = monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, isHeldByOtherPodThan(last));
+            var next =
+                    monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, isHeldByOtherPodThan(last));
             requireHigherAcceptedToken(last, next);
             times.add(durationBetween(resignedAt, next.receivedAtNanos()));
             last = next;

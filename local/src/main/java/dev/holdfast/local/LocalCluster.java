@@ -127,7 +127,8 @@ final class LocalCluster implements AutoCloseable {
             var prefix = resources.nodeSets().size() == 1 ? "redis-" : "redis-" + set.name() + "-";
             var servers = new ArrayList<RedisServer>();
             for (int nodeIndex = 0; nodeIndex < redisNodeCountOf(set); nodeIndex++) {
-                var server = RedisServer.of(processSupervisor, redisBinary, prefix + nodeIndex, portAllocator.allocate());
+                var server =
+                        RedisServer.of(processSupervisor, redisBinary, prefix + nodeIndex, portAllocator.allocate());
                 server.process().start();
                 servers.add(server);
             }

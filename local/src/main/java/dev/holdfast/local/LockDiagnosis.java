@@ -303,8 +303,10 @@ final class LockDiagnosis {
      * must expire first.
      */
     private boolean hasBeenAcquirableFor(Duration time) {
-        return !now.isBefore(
-                lastTermEndOrClusterStart.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
+        return !now.isBefore(lastTermEndOrClusterStart
+                .plus(spec.leaseDuration())
+                .plus(spec.lockDelay())
+                .plus(time));
     }
 
     private int availableRedisNodeCount() {

@@ -105,7 +105,9 @@ final class LockTermHistory {
 
     /** Returns the current terms. For a sharded lock, they are sorted by shard number. */
     List<ObservedTerm> currentTerms() {
-        return termLogsByShard.stream().flatMap(log -> log.currentTerms().stream()).toList();
+        return termLogsByShard.stream()
+                .flatMap(log -> log.currentTerms().stream())
+                .toList();
     }
 
     long totalTermCount() {

@@ -50,7 +50,8 @@ final class InstallationRecord {
         }
         Lease found = findLease(RECORD_LEASE_NAME);
         Lease record = found == null ? create(findLease(LeaderElection.LEASE_NAME) != null) : found;
-        wasUpgradedFromOldVersion = !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
+        wasUpgradedFromOldVersion =
+                !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
         return true;
     }
 

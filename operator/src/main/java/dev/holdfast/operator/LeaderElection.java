@@ -294,13 +294,14 @@ final class LeaderElection implements AutoCloseable {
         Future<?> election = CompletableFuture.completedFuture(null);
         wasEtcdRestored = false;
         try (ReconcileLoops loops = reconcileLoopsFactory.apply(client);
-                InterimReconciler interimReconciler =
-                        new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::areRoutingCachesCurrent);
+                InterimReconciler interimReconciler = new InterimReconciler(
+                        this::readLease, identity, loops::newEndpointSync, loops::areRoutingCachesCurrent);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
                     loops.watchTracker.logStale();
                     if (!won.get()) {
                         loops.pollRedisAsStandby(interimReconciler.mayLeaderBeDown());
-                    } else if (leading && redisIsolationDetector.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
+                    } else if (leading
+                            && redisIsolationDetector.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
                         setAndWakeUp(resigned);
                     }
                 })) {

@@ -74,7 +74,10 @@ final class OperatorApp implements AutoCloseable {
                 new AdmissionHandler(
                         config.injectionSettings(),
                         new ApiServerLookup(
-                                client, this::hasPodsOnClusterRedis, installationRecord::wasUpgradedFromOldVersion, this::isOpenShift),
+                                client,
+                                this::hasPodsOnClusterRedis,
+                                installationRecord::wasUpgradedFromOldVersion,
+                                this::isOpenShift),
                         metrics::countWebhookAdmission));
         this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
         this.leaderElection = new LeaderElection(

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.webhook.InjectionSettings;
 import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;

@@ -59,7 +59,8 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration TERMINATION_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
-    final ReconcileThreads reconcileThreads = new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
+    final ReconcileThreads reconcileThreads =
+            new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
     final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
     final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
@@ -125,8 +126,8 @@ final class ReconcileLoops implements AutoCloseable {
                 client,
                 permitReleasingClient,
                 sharedSets,
-                directoryContext ->
-                        new TenantDirectory(directoryContext, permitReleasingClient, namespaceNodeSets, wallClock, settings),
+                directoryContext -> new TenantDirectory(
+                        directoryContext, permitReleasingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
                 watchTracker::areCurrent,
                 settings);
@@ -322,7 +323,8 @@ final class ReconcileLoops implements AutoCloseable {
                 : null;
         Optional.ofNullable(cluster)
                 .filter(ReconcileLoops::isManagedAndBootstrapped)
-                .ifPresentOrElse(nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyQuarantineWatch);
+                .ifPresentOrElse(
+                        nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyQuarantineWatch);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */

@@ -52,7 +52,8 @@ final class RedisIsolationDetector {
             return false;
         }
         isolatedSinceNanos = OptionalLong.of(isolatedSinceNanos.orElse(now));
-        boolean isDue = !hasResignedDuringThisIsolation && now - isolatedSinceNanos.getAsLong() >= ISOLATION_TIME_BEFORE_RESIGNING.toNanos();
+        boolean isDue = !hasResignedDuringThisIsolation
+                && now - isolatedSinceNanos.getAsLong() >= ISOLATION_TIME_BEFORE_RESIGNING.toNanos();
         hasResignedDuringThisIsolation |= isDue;
         return isDue;
     }

@@ -125,13 +125,16 @@ class SilentConnectionsTest {
                 .withRequestTimeout(2000);
         try (TestReconcileLoops loops = TestReconcileLoops.start(server, namespace, config, new Interceptor() {})) {
             awaitEndpoint("10.1.1.1");
-            await().during(Duration.ofSeconds(7)).atMost(AWAIT_TIMEOUT).until(loops.reconcileLoops::areAllCachesCurrent);
+            await().during(Duration.ofSeconds(7))
+                    .atMost(AWAIT_TIMEOUT)
+                    .until(loops.reconcileLoops::areAllCachesCurrent);
 
             proxy.blackholeOpenConnections();
             await().atMost(AWAIT_TIMEOUT).until(() -> !loops.reconcileLoops.areRoutingCachesCurrent());
             assertThat(loops.reconcileLoops.areAllCachesCurrent()).isFalse();
             List<Boolean> couldRoute = new CopyOnWriteArrayList<>();
-            loops.reconcileLoops.reconcileThreads.executor.execute(() -> couldRoute.add(loops.reconcileLoops.areRoutingCachesCurrent()));
+            loops.reconcileLoops.reconcileThreads.executor.execute(
+                    () -> couldRoute.add(loops.reconcileLoops.areRoutingCachesCurrent()));
 
             await().atMost(TIMEOUT).until(() -> !couldRoute.isEmpty());
             assertThat(couldRoute).containsExactly(true);

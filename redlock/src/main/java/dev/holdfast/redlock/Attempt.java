@@ -108,7 +108,10 @@ final class Attempt {
     }
 
     private void sendAcquire(int node, Tick now) {
-        sendRequest(node, claim.newAcquireRequest(recordWatch.leaseExpiryEvidence(node, now), waiterId, proposedToken), now);
+        sendRequest(
+                node,
+                claim.newAcquireRequest(recordWatch.leaseExpiryEvidence(node, now), waiterId, proposedToken),
+                now);
     }
 
     private void sendRequest(int node, Request request, Tick sent) {
@@ -206,7 +209,8 @@ final class Attempt {
             // stored on a quorum of the current servers.
             if (!claim.sawReplacedServer() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 isOutcomeDecided = true;
-                Lease acquired = new Lease(engine, observer, new LeaseState(engine, claim, chosenFencingToken), recordWatch);
+                Lease acquired =
+                        new Lease(engine, observer, new LeaseState(engine, claim, chosenFencingToken), recordWatch);
                 acquiredLease = acquired;
                 onAcquired.accept(acquired, wasPreviousReleaseUngraceful);
             } else {
@@ -264,7 +268,9 @@ final class Attempt {
 
     private void chooseToken() {
         for (int node = 0; node < votes.length; node++) {
-            chosenFencingToken = votes[node] == Vote.GRANTED ? Math.max(chosenFencingToken, grantedTokens[node]) : chosenFencingToken;
+            chosenFencingToken = votes[node] == Vote.GRANTED
+                    ? Math.max(chosenFencingToken, grantedTokens[node])
+                    : chosenFencingToken;
         }
         for (int node = 0; node < votes.length; node++) {
             if (votes[node] == Vote.GRANTED) {
@@ -297,7 +303,8 @@ final class Attempt {
         }
         long takeable = recordWatch.nanosUntilAcquirable(waiterId, ignoreObservationsBefore, now);
         Duration retryAfter = Duration.ofNanos(takeable == Long.MAX_VALUE ? timing.lease() : takeable);
-        return determineRefusal(engine, recordWatch, ignoreObservationsBefore, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
+        return determineRefusal(engine, recordWatch, ignoreObservationsBefore, retryAfter)
+                .orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
     /**

@@ -393,7 +393,11 @@ final class Claim {
                 claimRegistry
                         .releaseRetries(node)
                         .onFirstReply(
-                                attemptId, timing, releaseRequestFactory::retryRequest, reply, nodesWithUnansweredRequest.get(node));
+                                attemptId,
+                                timing,
+                                releaseRequestFactory::retryRequest,
+                                reply,
+                                nodesWithUnansweredRequest.get(node));
             }
             boolean isConfirmed = confirmedNodes.cardinality() >= engine.quorum;
             if (!isDecided && (isConfirmed || engine.nodeCount() - failedNodes.cardinality() < engine.quorum)) {

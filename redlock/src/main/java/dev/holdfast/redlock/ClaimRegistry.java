@@ -223,7 +223,8 @@ final class ClaimRegistry {
         if (!isOwn || unreleasedAttempts.contains(id) || attemptsLeftToNextProcess.contains(id)) {
             return Optional.empty();
         }
-        Departure departure = ungracefullyReleasedAttemptIds.containsKey(id) ? Departure.VANISHED : Departure.UNREPORTED;
+        Departure departure =
+                ungracefullyReleasedAttemptIds.containsKey(id) ? Departure.VANISHED : Departure.UNREPORTED;
         return Optional.of(new Request.Release(
                 lock.slotName(slot), id, Long.MAX_VALUE >> 11, lock.entryTtlMillis(departure), departure, "", 0));
     }

@@ -27,7 +27,8 @@ final class CongestionMonitor {
      * How long a node counts as recently failed after a failed request. Other processes need at most this long to
      * reconnect to a recovered node, and to repeat the releases that it missed.
      */
-    private static final long RECENT_FAILURE_WINDOW_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long RECENT_FAILURE_WINDOW_NANOS =
+            Duration.ofSeconds(2).toNanos();
 
     /**
      * A node with outstanding requests counts as failing after this long without a response. Waiting for the requests
@@ -83,7 +84,8 @@ final class CongestionMonitor {
     long countRecentlyFailedNodes(Tick now) {
         return Arrays.stream(nodes)
                 .filter(nodeStats -> nodeStats.isUnresponsive(now)
-                        || (nodeStats.failedAt != null && now.leastSince(nodeStats.failedAt) < RECENT_FAILURE_WINDOW_NANOS))
+                        || (nodeStats.failedAt != null
+                                && now.leastSince(nodeStats.failedAt) < RECENT_FAILURE_WINDOW_NANOS))
                 .count();
     }
 

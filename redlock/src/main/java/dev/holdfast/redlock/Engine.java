@@ -166,7 +166,8 @@ final class Engine {
         if (!closed) {
             closed = true;
             runAfterTask(() -> nodes.forEach(LockNode::close));
-            externalServerTracker.ifPresent(all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
+            externalServerTracker.ifPresent(
+                    all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
             onClose.run();
         }
     }
@@ -338,7 +339,10 @@ final class Engine {
                             // Ignore notifications from an external server whose votes do not count. Otherwise each of
                             // them would trigger a useless attempt to acquire the lock.
                             if (externalServerTracker.isEmpty()
-                                    || externalServerTracker.get().noVoteReason(node, now()).isEmpty()) {
+                                    || externalServerTracker
+                                            .get()
+                                            .noVoteReason(node, now())
+                                            .isEmpty()) {
                                 onChange.accept(change);
                             }
                         }));

@@ -32,13 +32,15 @@ final class ExternalServerTracker {
     ExternalServerTracker(SafetyRules rules, int nodes, long maxLeaseNanos) {
         this.rules = rules;
         this.maxLeaseNanos = maxLeaseNanos;
-        this.addressStatesByNode = Stream.generate(AddressState::new).limit(nodes).toList();
+        this.addressStatesByNode =
+                Stream.generate(AddressState::new).limit(nodes).toList();
         this.probeResults = collectProbeResults();
     }
 
     private Sights collectProbeResults() {
         return new Sights(
-                rules, addressStatesByNode.stream().map(at -> at.lastProbeResult).toList());
+                rules,
+                addressStatesByNode.stream().map(at -> at.lastProbeResult).toList());
     }
 
     /** The latest probe result of each node. */
@@ -84,7 +86,9 @@ final class ExternalServerTracker {
         if (addressState.acceptedServerGeneration.isEmpty() || addressState.lastReachedOnNewConnectionAt == null) {
             return probeResults.objection(node);
         }
-        return rules.isProbeRecent(addressState.lastReachedOnNewConnectionAt, now, maxLeaseNanos) ? "" : STALE_PROBE_REASON;
+        return rules.isProbeRecent(addressState.lastReachedOnNewConnectionAt, now, maxLeaseNanos)
+                ? ""
+                : STALE_PROBE_REASON;
     }
 
     /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */

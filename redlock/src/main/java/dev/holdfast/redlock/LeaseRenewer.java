@@ -266,7 +266,8 @@ final class LeaseRenewer {
         nodes.stream()
                 .forEach(node -> engine.send(
                         node,
-                        claim.newRenewRequest(recordWatch.leaseExpiryEvidence(node, round.sentAt), state.token, leaseMillis),
+                        claim.newRenewRequest(
+                                recordWatch.leaseExpiryEvidence(node, round.sentAt), state.token, leaseMillis),
                         reply -> round.onReply(node, reply)));
     }
 
@@ -309,7 +310,8 @@ final class LeaseRenewer {
             renewalsInFlight[node]--;
             claim.onWriteReply(node, sentAt, reply);
             switch (reply) {
-                case Reply.Done() -> acknowledgedCount += recordAcknowledgement(node, sentAt, now, requestTiming) ? 1 : 0;
+                case Reply.Done() ->
+                    acknowledgedCount += recordAcknowledgement(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.NoVote stored
                 when stored.equals(Reply.NoVote.STORED)
                         && engine.rules.mayQuarantinedNodeExtendVote(claim.remainingValidityNanosOn(node, now)) ->

@@ -143,6 +143,7 @@ final class LeaseResumption {
                 saved.token(),
                 Departure.IN_ORDER,
                 "",
-                isConfirmed -> claim.runWhenReleaseConfirmedOrLeaseExpired(isConfirmed, loadedLease.fileEntry()::erase));
+                isConfirmed ->
+                        claim.runWhenReleaseConfirmedOrLeaseExpired(isConfirmed, loadedLease.fileEntry()::erase));
     }
 }

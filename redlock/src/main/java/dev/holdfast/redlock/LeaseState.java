@@ -96,7 +96,9 @@ final class LeaseState {
     long remainingNanos(Tick now) {
         long acknowledged = acknowledgedValidityNanos(now);
         Tick end = expiryBeforeProcessExit;
-        return end == null ? acknowledged : Math.min(acknowledged, engine.rules.nanosUntilExpiryForProcessExit(end, now));
+        return end == null
+                ? acknowledged
+                : Math.min(acknowledged, engine.rules.nanosUntilExpiryForProcessExit(end, now));
     }
 
     /**
@@ -131,7 +133,9 @@ final class LeaseState {
                 .plus(RELEASE_GRACE_NANOS);
         Tick before = expiryBeforeProcessExit;
         expiryBeforeProcessExit = before == null || end.mostSince(before) < 0 ? end : before;
-        return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty()) ? expiryBeforeProcessExit : null;
+        return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty())
+                ? expiryBeforeProcessExit
+                : null;
     }
 
     /**
@@ -212,7 +216,9 @@ final class LeaseState {
 
     synchronized boolean grantValidityEvenBeyondLease(Tick until) {
         Tick end = expiryBeforeProcessExit;
-        return grantedValidity.isExtendable() && (end == null || until.mostSince(end) < 0) && saveAndGrantValidityUntil(until);
+        return grantedValidity.isExtendable()
+                && (end == null || until.mostSince(end) < 0)
+                && saveAndGrantValidityUntil(until);
     }
 
     /**

@@ -112,7 +112,8 @@ final class Membership {
             NodeState nodeState = nodeStates.get(node);
             nodeState.lastProbeSentAt = sent;
             nodeState.serversFingerprintOfLastProbe = look.signature();
-            nodeState.membershipEpochBeforeProbe = before.latestMembers().memberAt(node).turn();
+            nodeState.membershipEpochBeforeProbe =
+                    before.latestMembers().memberAt(node).turn();
             Sights earlier = externalServerTracker.probeResults();
             externalServerTracker.recordProbeResult(node, look.afresh(), sent, sight);
             externalServerTracker.runDeferredRequests(node);
@@ -122,8 +123,10 @@ final class Membership {
                             && earlier.voterWithDisputedMembership(other).isEmpty())
                     .forEach(probeNow);
             Optional<Voter> disputed = updated.voterWithDisputedMembership(node);
-            nodeState.membershipDisputeStartedAt =
-                    disputed.isPresent() && earlier.voterWithDisputedMembership(node).isPresent() ? nodeState.membershipDisputeStartedAt : sent;
+            nodeState.membershipDisputeStartedAt = disputed.isPresent()
+                            && earlier.voterWithDisputedMembership(node).isPresent()
+                    ? nodeState.membershipDisputeStartedAt
+                    : sent;
             disputed.ifPresent(server -> confirmOrExpelDisputedServer(server, updated));
             onStatus.accept(
                     disputed.isPresent()
@@ -142,7 +145,8 @@ final class Membership {
         long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).membershipDisputeStartedAt);
         if (sights.isMembershipConfirmed(server)) {
             recordMemberOnServers(server.place(), server.member(), sights);
-        } else if (sights.isMembershipRejected(server) && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
+        } else if (sights.isMembershipRejected(server)
+                && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
             applyChangeAndProbe(server.place(), new Change.Expel(server.generation()));
         }
     }
@@ -189,7 +193,9 @@ final class Membership {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
             boolean isRecorded = isRecordedByEnoughVotersForQuarantine(node, candidate.get(), sights);
-            byClock = !isRecorded && rules.mayEndQuarantineWithWallClockTokenFloor() && hasAgreementOutlastedQuarantine(sights);
+            byClock = !isRecorded
+                    && rules.mayEndQuarantineWithWallClockTokenFloor()
+                    && hasAgreementOutlastedQuarantine(sights);
             if ((isRecorded || byClock)
                     && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
                 grantVotingRights(node, loss, sights);
@@ -203,7 +209,9 @@ final class Membership {
                 .skip(1)
                 .filter(cluster -> !hasClusterConfirmedSameServers(cluster, observations))
                 .toList();
-        return observations.hasEnoughVotersToReplaceServer() || !observations.doAllServersAgreeOnMembers() || missing.isEmpty()
+        return observations.hasEnoughVotersToReplaceServer()
+                        || !observations.doAllServersAgreeOnMembers()
+                        || missing.isEmpty()
                 ? observations.objection(node)
                 : "it waits until cluster " + missing.getFirst() + " reaches the same servers";
     }
@@ -289,10 +297,13 @@ final class Membership {
             if (bootstrapAgreement == null
                     || !bootstrapAgreement.members.equals(sights.latestMembers())
                     || !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint())) {
-                bootstrapAgreement = new BootstrapAgreement(sights.latestMembers(), reachedServersFingerprint(), engine.now());
+                bootstrapAgreement =
+                        new BootstrapAgreement(sights.latestMembers(), reachedServersFingerprint(), engine.now());
             }
         } else if (isAnyRefused
-                || (bootstrapAgreement != null && !reachedServersFingerprint().isEmpty() && !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint()))) {
+                || (bootstrapAgreement != null
+                        && !reachedServersFingerprint().isEmpty()
+                        && !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint()))) {
             bootstrapAgreement = null;
         }
     }
@@ -307,8 +318,9 @@ final class Membership {
     private boolean hasClusterConfirmedSameServers(String cluster, Sights sights) {
         String signature = reachedServersFingerprint();
         return allNodes()
-                .allMatch(node -> nodeStates.get(node).serversFingerprintOfLastProbe.equals(signature)
-                        && sights.probeResultAt(node).signed().contains(cluster));
+                .allMatch(node ->
+                        nodeStates.get(node).serversFingerprintOfLastProbe.equals(signature)
+                                && sights.probeResultAt(node).signed().contains(cluster));
     }
 
     private boolean hasAgreementOutlastedQuarantine(Sights sights) {
@@ -349,7 +361,8 @@ final class Membership {
         var admit =
                 new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
         applyChangeAndProbe(
-                node, new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersForNewServerToInherit()));
+                node,
+                new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersForNewServerToInherit()));
     }
 
     /** The state of one node index: its last probe, and the new server there that is waiting to be allowed to vote. */

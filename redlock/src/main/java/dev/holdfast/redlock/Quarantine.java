@@ -220,7 +220,8 @@ final class Quarantine {
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
         }
         node.failureCause = node.state == State.UNREACHABLE ? engine.failureCause(node.index) : Optional.empty();
-        failureCauses = nodes.stream().flatMap(each -> each.failureCause.stream()).toList();
+        failureCauses =
+                nodes.stream().flatMap(each -> each.failureCause.stream()).toList();
         status = nodes.stream().map(this::status).toList();
         expectedQuorumTime = estimateQuorumTime();
         if (node.state != before) {
@@ -244,7 +245,8 @@ final class Quarantine {
             return;
         }
         if (externalNodeMembership.isPresent()) {
-            Membership.JoinProgress progress = externalNodeMembership.get().advanceJoinOfNewServer(node.index, dataLoss);
+            Membership.JoinProgress progress =
+                    externalNodeMembership.get().advanceJoinOfNewServer(node.index, dataLoss);
             node.setState(State.QUARANTINED, progress.reason());
             node.wallClockRecoveryCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
             return;
@@ -252,7 +254,8 @@ final class Quarantine {
         Recovery recovery = node.recovery;
         if (recovery == null || !rules.isSameDataLoss(recovery.dataLoss.run(), recovery.dataLoss.nonce(), dataLoss)) {
             recovery = new Recovery(
-                    dataLoss, new QuarantineTimer(engine, earlyQuarantineEndPolicy, () -> requestStatusNow(node.index)));
+                    dataLoss,
+                    new QuarantineTimer(engine, earlyQuarantineEndPolicy, () -> requestStatusNow(node.index)));
             node.recovery = recovery;
         }
         recovery.quarantineTimer.requestShorterQuarantineFromOperator();
@@ -279,7 +282,9 @@ final class Quarantine {
         for (TrackedNode other : nodes) {
             if (other != node) {
                 engine.send(
-                        other.index, new Request.Status(newNonce()), reply -> onGreatestTokenReply(node, recovery, other, reply));
+                        other.index,
+                        new Request.Status(newNonce()),
+                        reply -> onGreatestTokenReply(node, recovery, other, reply));
             }
         }
         if (nodes.size() == 1) {
@@ -290,7 +295,8 @@ final class Quarantine {
     private void onGreatestTokenReply(TrackedNode node, Recovery recovery, TrackedNode other, Reply reply) {
         if (reply instanceof Reply.Admitted admitted) {
             recovery.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
-        } else if (reply instanceof Reply.Forgotten dataLoss && !rules.maySkipQuarantine(other.lastSeenDataGeneration, dataLoss)) {
+        } else if (reply instanceof Reply.Forgotten dataLoss
+                && !rules.maySkipQuarantine(other.lastSeenDataGeneration, dataLoss)) {
             recovery.otherNodesWithDataLossCount++;
         }
         recovery.pendingReplies--;
@@ -309,7 +315,8 @@ final class Quarantine {
         if (recovery.greatestTokenByNode.size() >= rules.nodeReadsNeededForTokenFloor(size)) {
             endQuarantine(node, recovery, 0);
         } else if (rules.mayEndQuarantineWithWallClockTokenFloor()
-                && recovery.quarantineTimer.mayEndWithWallClockTokenFloor(responding < size ? 2 : 1, responding >= engine.quorum)) {
+                && recovery.quarantineTimer.mayEndWithWallClockTokenFloor(
+                        responding < size ? 2 : 1, responding >= engine.quorum)) {
             node.wallClockRecoveryCount++;
             status = nodes.stream().map(this::status).toList();
             endQuarantine(node, recovery, recovery.quarantineTimer.tokenFloorLeadOverWallClockMicros());

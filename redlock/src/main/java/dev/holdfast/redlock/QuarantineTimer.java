@@ -67,8 +67,9 @@ final class QuarantineTimer {
             queryOperator(earlyQuarantineEndPolicy::readBound, read -> {
                 hasReceivedQuarantineLengthFromOperator = true;
                 if (read.duration().compareTo(engine.maxLeaseDuration) < 0) {
-                    wallClockTokenFloorPermission =
-                            read.alsoByClock() ? WallClockTokenFloorPermission.UNDECIDED : WallClockTokenFloorPermission.REFUSED;
+                    wallClockTokenFloorPermission = read.alsoByClock()
+                            ? WallClockTokenFloorPermission.UNDECIDED
+                            : WallClockTokenFloorPermission.REFUSED;
                     setRequiredQuarantine(read.duration().toNanos());
                 }
             });
@@ -115,7 +116,8 @@ final class QuarantineTimer {
         if (wallClockTokenFloorPermission == WallClockTokenFloorPermission.UNDECIDED) {
             Duration watched = Duration.ofNanos(elapsedNanos());
             queryOperator(() -> earlyQuarantineEndPolicy.mayUseClock(watched), isAllowed -> {
-                wallClockTokenFloorPermission = isAllowed ? WallClockTokenFloorPermission.ALLOWED : WallClockTokenFloorPermission.REFUSED;
+                wallClockTokenFloorPermission =
+                        isAllowed ? WallClockTokenFloorPermission.ALLOWED : WallClockTokenFloorPermission.REFUSED;
                 onPossiblyOver.run();
             });
         }
@@ -132,8 +134,10 @@ final class QuarantineTimer {
 
     /** Estimates the wall time at which {@link #mayEndWithWallClockTokenFloor} becomes true. For display only. */
     Instant expectedEnd(int periods) {
-        return startedAtWallTime.plusNanos(addDriftMargin(
-                periods * (wallClockTokenFloorPermission == WallClockTokenFloorPermission.REFUSED ? fullQuarantineNanos : requiredQuarantineNanos)));
+        return startedAtWallTime.plusNanos(addDriftMargin(periods
+                * (wallClockTokenFloorPermission == WallClockTokenFloorPermission.REFUSED
+                        ? fullQuarantineNanos
+                        : requiredQuarantineNanos)));
     }
 
     private <T> void queryOperator(Supplier<CompletionStage<T>> request, Consumer<T> onResponse) {

@@ -42,7 +42,10 @@ final class QueueReader {
     /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
     CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing than) {
         return hasWaitersAhead(
-                slotName, claimRegistry.dummyWaiterIdForRankQuery(than.queuePositionBehindHigherPriorities(engine.environment.wallMicros())), 1);
+                slotName,
+                claimRegistry.dummyWaiterIdForRankQuery(
+                        than.queuePositionBehindHigherPriorities(engine.environment.wallMicros())),
+                1);
     }
 
     /**

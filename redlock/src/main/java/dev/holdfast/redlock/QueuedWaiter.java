@@ -183,7 +183,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * if none. After an outage of the nodes the queue is empty, and waiters rejoin it at different times.
      */
     long nanosUntilPreferredWaitersRejoin(Tick now) {
-        return lastOutageAt == null ? 0 : preferenceRank * QUEUE_REJOIN_TIME_AFTER_OUTAGE_NANOS - now.leastSince(lastOutageAt);
+        return lastOutageAt == null
+                ? 0
+                : preferenceRank * QUEUE_REJOIN_TIME_AFTER_OUTAGE_NANOS - now.leastSince(lastOutageAt);
     }
 
     /**
@@ -366,7 +368,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         long ahead = rank() + (isTryLock ? 1L : 0);
         long turn = Math.min(ahead * DELAY_PER_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
-        return yieldsToHigherPriorityWaiters() ? turn + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForOthersNanos) : turn;
+        return yieldsToHigherPriorityWaiters()
+                ? turn + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForOthersNanos)
+                : turn;
     }
 
     /** How many waiters are ahead of this one: the median of the ranks on all nodes. */
@@ -400,7 +404,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     private boolean isNotifiedOfRenewals(Tick now) {
         long recently = timing.renewEvery() + timing.operationTimeout();
-        return Arrays.stream(lastRenewalNotificationAtByNode).allMatch(at -> at != null && now.mostSince(at) <= recently);
+        return Arrays.stream(lastRenewalNotificationAtByNode)
+                .allMatch(at -> at != null && now.mostSince(at) <= recently);
     }
 
     private void pollAllNodes() {
@@ -470,7 +475,9 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private void onChange(int node, Reply.Observed change) {
         LockRecord record = change.record();
         // A new holder is probably the first waiter of the queue, so estimate that our rank has dropped by one.
-        if (!record.isFree() && !record.attempt().equals(lastSeenAttemptIdsByNode[node]) && queueRanksByNode[node] > 0) {
+        if (!record.isFree()
+                && !record.attempt().equals(lastSeenAttemptIdsByNode[node])
+                && queueRanksByNode[node] > 0) {
             int before = rank();
             queueRanksByNode[node]--;
             if (rank() < before) {
@@ -480,7 +487,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
                 poll(node);
             }
         }
-        lastRenewalNotificationAtByNode[node] = record.isHeld() && record.attempt().equals(lastSeenAttemptIdsByNode[node]) ? engine.now() : null;
+        lastRenewalNotificationAtByNode[node] =
+                record.isHeld() && record.attempt().equals(lastSeenAttemptIdsByNode[node]) ? engine.now() : null;
         lastSeenAttemptIdsByNode[node] = record.attempt();
         forwardObservation(node, change);
     }

@@ -167,7 +167,10 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public List<SavedLeases.Entry> saved() {
-        return claimRegistry.leaseStore().map(EngineLeaseStore::listResumableLeases).orElse(List.of());
+        return claimRegistry
+                .leaseStore()
+                .map(EngineLeaseStore::listResumableLeases)
+                .orElse(List.of());
     }
 
     /**

@@ -96,8 +96,7 @@ final class RequestBatcher {
 
         private Batch(Tick startedAt, List<BatchableTask> participants) {
             this.startedAt = startedAt;
-            participants.forEach(
-                    batchableTask -> taskCountByPeriod.merge(batchableTask.periodNanos, 1, Integer::sum));
+            participants.forEach(batchableTask -> taskCountByPeriod.merge(batchableTask.periodNanos, 1, Integer::sum));
         }
 
         /**
@@ -200,8 +199,7 @@ final class RequestBatcher {
             Batch round = new Batch(now, participants);
             runInBatch(round);
             for (BatchableTask other : participants.subList(1, participants.size())) {
-                if (other.periodGroup
-                        != null) { // A lease lost earlier in this batch may have cancelled this task.
+                if (other.periodGroup != null) { // A lease lost earlier in this batch may have cancelled this task.
                     other.cancel();
                     onTaskJoinedBatch.accept(other.periodNanos);
                     other.runInBatch(round);

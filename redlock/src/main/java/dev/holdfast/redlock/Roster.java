@@ -117,9 +117,11 @@ public final class Roster implements AutoCloseable {
             }
             if (nodesThatReturnedEntriesCount >= engine.quorum) {
                 decide(() -> onRead.accept(Optional.of(entries)));
-            } else if (nodesThatReturnedEntriesCount + pendingReplies < engine.quorum && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount >= engine.quorum) {
+            } else if (nodesThatReturnedEntriesCount + pendingReplies < engine.quorum
+                    && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount >= engine.quorum) {
                 decide(onStored);
-            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount + pendingReplies < engine.quorum) {
+            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount + pendingReplies
+                    < engine.quorum) {
                 decide(() -> onRead.accept(Optional.empty()));
             }
         }

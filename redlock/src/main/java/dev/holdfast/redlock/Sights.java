@@ -64,9 +64,11 @@ public final class Sights {
             case Reply.Admitted _ when acceptedVoter(place).isPresent() -> "";
             case Reply.Admitted _ -> failureCause(place).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
             case Reply.Forgotten _ when isInUseByAnotherServer(place) -> IN_USE_REASON;
-            case Reply.Forgotten _ when hasEnoughVotersToReplaceServer() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
-            when serversFingerprint().isEmpty() -> "too few other Redis nodes vote, so this one waits until all of them answer";
+            when hasEnoughVotersToReplaceServer() -> "in quarantine, as it may have lost its data";
+            case Reply.Forgotten _
+            when serversFingerprint().isEmpty() ->
+                "too few other Redis nodes vote, so this one waits until all of them answer";
             case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
             case Reply.NoVote(var reason) -> reason;
             case Reply.Unreachable(var reason) -> reason;

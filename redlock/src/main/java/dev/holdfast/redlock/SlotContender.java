@@ -260,7 +260,8 @@ final class SlotContender {
      */
     private void attemptIfNoQuorumResponded() {
         if (state == State.WAITING
-                && recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
+                && recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now())
+                        == Long.MAX_VALUE) {
             submitAttempt();
         }
     }
@@ -270,7 +271,8 @@ final class SlotContender {
         acquirableSince = null;
         isInInitialBackoff = false;
         cancelNextAction();
-        Runnable submit = () -> contenderContext.attemptLimiter.submit(queuedWaiter.isInRedisQueue(), this::startAttempt);
+        Runnable submit =
+                () -> contenderContext.attemptLimiter.submit(queuedWaiter.isInRedisQueue(), this::startAttempt);
         if (waitsWithoutTimeout) {
             contenderContext.standbyAttemptThrottle.submit(submit);
         } else {
@@ -365,7 +367,8 @@ final class SlotContender {
     private void waitOrGiveUp() {
         Tick now = engine.now();
         if (timeoutNanos == Long.MAX_VALUE) {
-            waitPolicy.computeTimeoutNanos(lastRefusal, recordWatch, queuedWaiter.waiterId(), now)
+            waitPolicy
+                    .computeTimeoutNanos(lastRefusal, recordWatch, queuedWaiter.waiterId(), now)
                     .ifPresent(nanos -> setTimeout(now, nanos));
         }
         if (now.mostSince(startedAt) >= timeoutNanos) {
@@ -429,8 +432,9 @@ final class SlotContender {
         }
         Tick since = acquirableSince == null ? now : acquirableSince;
         acquirableSince = since;
-        long queueDelayNanos = (recordWatch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
-                - now.leastSince(since);
+        long queueDelayNanos =
+                (recordWatch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
+                        - now.leastSince(since);
         long remainingBackoffNanos = backoffNanos - now.leastSince(backoffStartedAt);
         if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawAnotherHolder && lockFreeSince == null) {
             lockFreeSince = now;
@@ -478,11 +482,13 @@ final class SlotContender {
     private void onTimeout() {
         if (state == State.WAITING) {
             Tick now = engine.now();
-            Duration until = Duration.ofNanos(recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
+            Duration until =
+                    Duration.ofNanos(recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
             retryOrGiveUp(
                     until.equals(WaitMode.FOREVER)
                             ? lastRefusal
-                            : Attempt.determineRefusal(engine, recordWatch, startedAt, until).orElse(lastRefusal));
+                            : Attempt.determineRefusal(engine, recordWatch, startedAt, until)
+                                    .orElse(lastRefusal));
         }
     }
 
@@ -513,7 +519,8 @@ final class SlotContender {
         return switch (refusal) {
             case Acquisition.Contended _ -> engine.countRecentlyFailedNodes() > 0;
             case Acquisition.HeldByAnother _ ->
-                engine.nodeCount() - engine.countRecentlyFailedNodes() < engine.quorum && !recordWatch.sawRenewal(startedAt);
+                engine.nodeCount() - engine.countRecentlyFailedNodes() < engine.quorum
+                        && !recordWatch.sawRenewal(startedAt);
             default -> false;
         };
     }

@@ -116,7 +116,7 @@ class ManyKeysTest {
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
-        clients.forEach(client ->
-                IntStream.range(0, LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE).forEach(_ -> acquireAsync(client, lock, wait)));
+        clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE)
+                .forEach(_ -> acquireAsync(client, lock, wait)));
     }
 }

@@ -82,7 +82,8 @@ class WaiterOrderTest {
                     standing.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
             for (Standing other : standings) {
-                assertThat(place < other.queuePositionBehindHigherPriorities(NOW)).isEqualTo(standing.compareTo(other) < 0);
+                assertThat(place < other.queuePositionBehindHigherPriorities(NOW))
+                        .isEqualTo(standing.compareTo(other) < 0);
             }
             assertThat(Standing.couldWork(place, NOW)).isEqualTo(standing.compareTo(Standing.FAILING) < 0);
             assertThat(Long.toString(place)).as("nodes compare places as text").hasSize(16);
@@ -90,7 +91,8 @@ class WaiterOrderTest {
         assertThat(standings)
                 .extracting(standing -> (standing.queuePosition(NOW, 0) - NOW) / 1e15)
                 .containsExactly(0.0, 3.25, 3.439453125, 4.0, 6.0, 7.0);
-        assertThat((Standing.STARTING.queuePositionBehindHigherPriorities(NOW) - NOW) / 1e15).isEqualTo(3.5);
+        assertThat((Standing.STARTING.queuePositionBehindHigherPriorities(NOW) - NOW) / 1e15)
+                .isEqualTo(3.5);
     }
 
     @ParameterizedTest

@@ -1,8 +1,8 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Lease.Departure;
-import dev.holdfast.redlock.SafetyRules.Observation;
 import dev.holdfast.redlock.SafetyRules.LastSeenDataGeneration;
+import dev.holdfast.redlock.SafetyRules.Observation;
 import dev.holdfast.redlock.Settings.FaultFocus;
 import java.util.ArrayList;
 import java.util.List;

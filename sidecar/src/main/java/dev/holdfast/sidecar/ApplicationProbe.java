@@ -149,7 +149,9 @@ final class ApplicationProbe implements AutoCloseable {
             return failure;
         }
         Duration timeout = settings.startupTimeout();
-        return Duration.ofNanos(election.now().leastSince(supervisedProgramStartingSince)).compareTo(timeout) < 0
+        return Duration.ofNanos(election.now().leastSince(supervisedProgramStartingSince))
+                                .compareTo(timeout)
+                        < 0
                 ? Optional.empty()
                 : failure.map(cause -> new IOException(
                         cause.getMessage() + "; the program has not passed the check within "
@@ -194,7 +196,8 @@ final class ApplicationProbe implements AutoCloseable {
     private synchronized void recordResult(Optional<Exception> failure) {
         consecutiveFailures = failure.isEmpty() ? 0 : consecutiveFailures + 1;
         isApplicationStarting = failure.isPresent() && (isApplicationStarting || isStartupFailure.test(failure.get()));
-        boolean isDecided = failure.isEmpty() || (!isApplicationStarting && consecutiveFailures >= healthCheck.failureThreshold());
+        boolean isDecided =
+                failure.isEmpty() || (!isApplicationStarting && consecutiveFailures >= healthCheck.failureThreshold());
         boolean isHealthy = failure.isEmpty();
         if (isClosed || !isDecided || Boolean.valueOf(isHealthy).equals(lastReportedHealthy)) {
             return;

@@ -204,10 +204,12 @@ final class Priority {
     private void publishPriorityAndFlags() {
         Standing best = isUnreachableFromKubernetes ? maxPriorityWhileUnreachable() : Standing.WORKS;
         election.stand(Collections.max(List.of(computePriority(), best)), isApplicationWaitingForLock());
-        Set<Flag> updated = Stream.of(Flag.values()).filter(this::isPodConditionFlagSet).collect(Collectors.toUnmodifiableSet());
+        Set<Flag> updated =
+                Stream.of(Flag.values()).filter(this::isPodConditionFlagSet).collect(Collectors.toUnmodifiableSet());
         if (!updated.equals(podConditionFlags)) {
             podConditionFlags = updated;
-            environment.after(0, onPodConditionFlagsChanged); // Deferred: PodConditions calls this class under its own monitor.
+            environment.after(
+                    0, onPodConditionFlagsChanged); // Deferred: PodConditions calls this class under its own monitor.
         }
     }
 

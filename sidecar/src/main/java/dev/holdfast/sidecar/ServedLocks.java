@@ -87,7 +87,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
         ofType(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
-                    Roster roster = Objects.requireNonNull(enginesByNodeSetUid.get(uid)).unreachableMarksRoster();
+                    Roster roster =
+                            Objects.requireNonNull(enginesByNodeSetUid.get(uid)).unreachableMarksRoster();
                     new UnreachableWatch(roster, pod::resendAll, environment, locks).start();
                 });
     }

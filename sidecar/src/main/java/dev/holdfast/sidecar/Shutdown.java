@@ -155,7 +155,10 @@ record Shutdown(
             Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.enginesByNodeSetUid().values().forEach(engine -> engine.expireAfter(left));
-            if (hasEnded.isDone() && !hasEnded.join() && podTermination.isKillImminent() && grantedValidityOutlastsPod()) {
+            if (hasEnded.isDone()
+                    && !hasEnded.join()
+                    && podTermination.isKillImminent()
+                    && grantedValidityOutlastsPod()) {
                 serveLastRequests(sigtermAt);
                 return;
             }

@@ -66,7 +66,8 @@ final class UnreachableWatch {
     }
 
     void start() {
-        unreachableMarksInRedis.watch(() -> readUnreachableMarks(markedLocks -> markedLocks.ifPresent(this::applyUnreachableMarks)));
+        unreachableMarksInRedis.watch(
+                () -> readUnreachableMarks(markedLocks -> markedLocks.ifPresent(this::applyUnreachableMarks)));
     }
 
     /**

@@ -66,7 +66,8 @@ final class SimulatedPod implements WorkerHost {
         this.workerCoordinator = new WorkerCoordinator(start.leaderLockKind(), this, WorkerReport.History.NONE);
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
         priority.setPriorityFromContainerState(Standing.STARTING);
-        process.after(ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPriorityFromContainerState(Standing.WORKS));
+        process.after(
+                ContainersPhase.MIN_UPTIME.toNanos(), () -> priority.setPriorityFromContainerState(Standing.WORKS));
         election.observe(_ -> scheduleUpdateWithin(0));
         election.start();
     }

@@ -33,7 +33,9 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
     @Override
     public CompletableFuture<Response> get() {
         lastAttempt = sender.apply(
-                hasLastAttemptFailed() && !waitOptions.hasWaitForCondition() ? waitOptions.withoutWaiting() : waitOptions);
+                hasLastAttemptFailed() && !waitOptions.hasWaitForCondition()
+                        ? waitOptions.withoutWaiting()
+                        : waitOptions);
         return lastAttempt;
     }
 

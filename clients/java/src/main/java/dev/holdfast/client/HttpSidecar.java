@@ -400,8 +400,9 @@ final class HttpSidecar implements Sidecar {
         HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path));
         if (worker != null) {
             request.header("Holdfast-Worker", worker.id());
-            String tokens =
-                    worker.fencingTokensOfOpenLeases().stream().map(String::valueOf).collect(Collectors.joining(","));
+            String tokens = worker.fencingTokensOfOpenLeases().stream()
+                    .map(String::valueOf)
+                    .collect(Collectors.joining(","));
             if (!tokens.isEmpty()) {
                 request.header("Holdfast-Tokens", tokens);
             }

@@ -128,7 +128,8 @@ final class InMemoryLock {
             schedule(keepFor.toNanos(), this::grantToNextWaiter);
             waiters.stream()
                     .filter(waiter -> waiter.options().hasWaitForCondition())
-                    .forEach(waiter -> waiter.responseFuture().complete(new NotHeld("it was released with keepFor", true)));
+                    .forEach(waiter ->
+                            waiter.responseFuture().complete(new NotHeld("it was released with keepFor", true)));
         }
         grantToNextWaiter();
     }

@@ -96,8 +96,8 @@ final class InMemoryShards {
             }
             List<Integer> most = shardsNotBeingHandedOverBy(
                     listenersByPod.keySet().stream().max(byLoad).orElseThrow());
-            List<Integer> fewest =
-                    shardsNotBeingHandedOverBy(acceptingPods.stream().min(byLoad).orElseThrow());
+            List<Integer> fewest = shardsNotBeingHandedOverBy(
+                    acceptingPods.stream().min(byLoad).orElseThrow());
             if (most.size() - fewest.size() > 1
                     && ownersByShard.values().stream().noneMatch(Owner::isHandingOver)) {
                 ownersByShard.computeIfPresent(most.get(most.size() - 1), (shard, owner) -> owner.asHandingOver());

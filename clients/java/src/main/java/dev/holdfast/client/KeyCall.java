@@ -100,7 +100,8 @@ final class KeyCall {
                 .sendThroughQueues(
                         kind,
                         maxWait,
-                        () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(waitTimeOfNextRequest())), false),
+                        () -> acquireWithRetries(
+                                () -> sendNewRequest(WaitOptions.atMost(waitTimeOfNextRequest())), false),
                         this::acquireWithoutWaiting)
                 .lease();
     }

@@ -109,7 +109,8 @@ public final class Leader {
             if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.
                 throw new InterruptedException();
             }
-            TimestampedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
+            TimestampedResponse reply =
+                    worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
             if (!(reply.response() instanceof Held held)) {
                 worker.sleepUnlessWoken(worker.pollInterval());
                 return false;

@@ -136,7 +136,8 @@ public final class Lease implements AutoCloseable {
         clientOpenLeases.add(this);
         maxHold = answer.maxHold();
         longestGrantedValidity = answer.validFor();
-        deadlineNanos = sentAtNanos + answer.waited().plus(longestGrantedValidity).toNanos();
+        deadlineNanos =
+                sentAtNanos + answer.waited().plus(longestGrantedValidity).toNanos();
         scheduleDeadlineCheck();
     }
 
@@ -350,7 +351,10 @@ public final class Lease implements AutoCloseable {
         for (long left = deadlineNanos - startedAtNanos; left > 0; left = deadlineNanos - System.nanoTime()) {
             try {
                 // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
-                releaseSender.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
+                releaseSender
+                        .apply(keepFor)
+                        .orTimeout(left, TimeUnit.NANOSECONDS)
+                        .join();
                 return true;
             } catch (CompletionException e) {
                 if (!(e.getCause() instanceof IOException)

@@ -42,7 +42,8 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
                     return false; // A delayed renewal has reached the sidecar, so the lease continues.
                 }
                 Thread.sleep(held.validFor().plus(Holdfast.RETRY_DELAY).toMillis());
-            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN)) && retries++ < MAX_RETRIES_FOR_END_REASON) {
+            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN))
+                    && retries++ < MAX_RETRIES_FOR_END_REASON) {
                 Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             } else {
                 return response.equals(new LeaseEnded(LeaseEnded.Reason.MAX_HOLD));

@@ -280,7 +280,9 @@ final class QueuedCall {
      */
     private Result reserveKeysAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
         PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveKeys(
-                cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));
+                cappedKeyCount(keys),
+                hasPriority,
+                Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));
         Optional<Lease> lease = Optional.empty();
         try {
             Result result = attempt.send();

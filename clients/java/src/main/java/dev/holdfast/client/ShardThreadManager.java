@@ -149,7 +149,8 @@ final class ShardThreadManager {
 
     /** Returns the time until the next poll. */
     Duration nextPollDelay() {
-        Duration maxInterval = workerState.sidecarIgnoresWorkerIds() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
+        Duration maxInterval =
+                workerState.sidecarIgnoresWorkerIds() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
         return runningThreads().stream()
                 .map(ShardThread::lease)
                 .filter(Lease::isHeld)

@@ -152,8 +152,8 @@ public final class ShardedLock {
                 isShuttingDown = true;
                 shardThreads.stopAllWork();
                 leaveOnce()
-                        .ifPresent(reply ->
-                                shardThreads.resignShardsWithoutRunningWork((ShardAssignment) reply.response(), reply.sentAtNanos()));
+                        .ifPresent(reply -> shardThreads.resignShardsWithoutRunningWork(
+                                (ShardAssignment) reply.response(), reply.sentAtNanos()));
                 pollUntilAllWorkEnded();
                 closeEventStream.run(); // The sidecar takes the disconnect as proof that all work has ended.
             }

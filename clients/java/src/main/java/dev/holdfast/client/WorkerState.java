@@ -55,11 +55,14 @@ final class WorkerState {
     TimestampedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
         TimestampedResponse reply = holdfast.sendUntilResponse(lock, request);
-        boolean isStale = !sidecarIgnoresWorkerIds() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
+        boolean isStale =
+                !sidecarIgnoresWorkerIds() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
         boolean hasTerm = reply.response() instanceof Response.Held
                 || (reply.response() instanceof Response.ShardAssignment shardAssignment
                         && !shardAssignment.shards().isEmpty());
-        return isStale && hasTerm && fencingTokensOfOpenLeases().isEmpty() ? holdfast.sendUntilResponse(lock, request) : reply;
+        return isStale && hasTerm && fencingTokensOfOpenLeases().isEmpty()
+                ? holdfast.sendUntilResponse(lock, request)
+                : reply;
     }
 
     /** Stores the poll interval from a response, which is zero if the response has none. */

@@ -186,7 +186,8 @@ public final class FencedDataSource implements DataSource {
         SQLException heldConnectionError = null;
         for (HeldConnection connection : heldConnections.forCurrentThreadIfSameDatabase()) {
             try {
-                Optional<List<Fence>> stored = connection.tryLendForStoringTokens(table, idle -> PendingFence.storeAll(pending, idle));
+                Optional<List<Fence>> stored =
+                        connection.tryLendForStoringTokens(table, idle -> PendingFence.storeAll(pending, idle));
                 if (stored.isPresent()) {
                     return outer.withTokensToConfirm(stored.get(), pending, connection.databaseId());
                 }

@@ -119,7 +119,8 @@ final class HeldConnection {
      * schema change may have altered which table the name refers to. Returns the action's result, or empty if the
      * connection is unsuitable.
      */
-    Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction) throws SQLException {
+    Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction)
+            throws SQLException {
         lendingLock.lock();
         try {
             boolean canLend = !isUsedByOtherThread

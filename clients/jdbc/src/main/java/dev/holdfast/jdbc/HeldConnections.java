@@ -23,7 +23,10 @@ final class HeldConnections {
     }
 
     List<HeldConnection> forCurrentThread() {
-        return pruneAndGetRemaining().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
+        return pruneAndGetRemaining().stream()
+                .map(WeakReference::get)
+                .filter(Objects::nonNull)
+                .toList();
     }
 
     /**

@@ -30,7 +30,8 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
                         .distinct()
                         .sorted(Fence.ROW_LOCKING_ORDER)
                         .toList(),
-                Stream.concat(tokensToConfirmOnNewConnection.stream(), tokens.stream()).toList(),
+                Stream.concat(tokensToConfirmOnNewConnection.stream(), tokens.stream())
+                        .toList(),
                 storedInDatabaseId);
     }
 
@@ -56,7 +57,8 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
         }
         List<Fence> kept = new ArrayList<>(stored);
         for (Fence fence : fences) {
-            boolean isConfirmed = tokensToConfirmOnNewConnection.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
+            boolean isConfirmed =
+                    tokensToConfirmOnNewConnection.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
             if (isConfirmed || (!stored.contains(fence) && TokenWriter.isTokenStored(fence, connection))) {
                 kept.add(fence);
             }

@@ -62,7 +62,9 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
                 ClockProvider.now(),
                 terms.getName(),
-                atMost.compareTo(MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK) > 0 ? atMost : MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK,
+                atMost.compareTo(MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK) > 0
+                        ? atMost
+                        : MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK,
                 Duration.ZERO));
         if (provisional.isEmpty()) {
             return Optional.empty();

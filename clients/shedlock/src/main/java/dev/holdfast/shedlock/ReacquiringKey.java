@@ -198,10 +198,13 @@ final class ReacquiringKey {
 
     /** Runs the action after a delay. Closing the key cancels the timer. */
     private void scheduleUnlessClosed(long delayNanos, Runnable action) {
-        closedFuture.copy().completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS).thenRunAsync(() -> {
-            if (!closedFuture.isDone()) {
-                action.run();
-            }
-        });
+        closedFuture
+                .copy()
+                .completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS)
+                .thenRunAsync(() -> {
+                    if (!closedFuture.isDone()) {
+                        action.run();
+                    }
+                });
     }
 }

@@ -56,7 +56,9 @@ final class AsyncListenerCall implements Runnable {
     }
 
     boolean isRunningOnCurrentThread() {
-        return !isDone() && runningOrCancellingThread.isDone() && runningOrCancellingThread.join() == Thread.currentThread();
+        return !isDone()
+                && runningOrCancellingThread.isDone()
+                && runningOrCancellingThread.join() == Thread.currentThread();
     }
 
     /**

@@ -117,7 +117,8 @@ final class LeaderTerm {
     synchronized void endAndAwaitRuns() {
         markEnded();
         long startNanos = System.nanoTime();
-        while (!runsByThread.isEmpty() || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
+        while (!runsByThread.isEmpty()
+                || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
             boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
             if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
                 runsByThread.keySet().stream().filter(interruptedThreads::add).forEach(Thread::interrupt);

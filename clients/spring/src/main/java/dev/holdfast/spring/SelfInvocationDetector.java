@@ -58,15 +58,17 @@ final class SelfInvocationDetector extends ClassVisitor {
             found.stream()
                     .filter(guardedMethod -> guardedMethod.method().getName().equals(method.getName())
                             && guardedMethod.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
-                    .forEach(guardedMethod ->
-                            guardedMethodsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
+                    .forEach(guardedMethod -> guardedMethodsBySignature.put(
+                            method.getName() + Type.getMethodDescriptor(method), guardedMethod));
         }
         for (Class<?> type :
                 typeHierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
                     new ClassReader(file)
-                            .accept(new SelfInvocationDetector(type, guardedMethodsBySignature), ClassReader.SKIP_DEBUG);
+                            .accept(
+                                    new SelfInvocationDetector(type, guardedMethodsBySignature),
+                                    ClassReader.SKIP_DEBUG);
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
@@ -160,7 +162,8 @@ final class SelfInvocationDetector extends ClassVisitor {
                 if (!usesOtherInstanceOfClass && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(
                             guardedMethod.method(),
-                            callerMethodName + " calls it on this, which does not pass Spring's proxy; move it to another bean");
+                            callerMethodName
+                                    + " calls it on this, which does not pass Spring's proxy; move it to another bean");
                 }
             }
         }

@@ -89,7 +89,9 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
 
     private void publishRevokedAndWait(long deadlineNanos) {
         publish(publisher, revokedEventFactory.get(), revokedEventListenerCalls, TermEventPublisher::runAndLogFailure);
-        for (int i = 0; i < revokedEventListenerCalls.size(); i++) { // Indexed, because a running call may append another.
+        for (int i = 0;
+                i < revokedEventListenerCalls.size();
+                i++) { // Indexed, because a running call may append another.
             AsyncListenerCall call = revokedEventListenerCalls.get(i);
             runAndLogFailure(call::runHereUnlessExecutorStartsIt);
             call.await(deadlineNanos);
@@ -140,7 +142,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
                 GET_LISTENERS_METHOD, multicaster, event, ResolvableType.forInstance(event));
         for (Object each : (Collection<?>) Objects.requireNonNull(found)) {
             ApplicationListener<?> listener = (ApplicationListener<?>) each;
-            Runnable call = () -> asyncTracker.invokeAndCollectAsyncCalls(pending, () -> invoker.invoke(listener, event));
+            Runnable call =
+                    () -> asyncTracker.invokeAndCollectAsyncCalls(pending, () -> invoker.invoke(listener, event));
             if (executor == null || !listener.supportsAsyncExecution()) {
                 caller.accept(call);
             } else {

@@ -37,7 +37,9 @@ final class AclCapacity {
         int freeBytes = MAX_SECRET_BYTES
                 - SECRET_HEADROOM_BYTES
                 - Base64.getDecoder().decode(files.functionsFileBase64()).length
-                - files.users().stream().mapToInt(AclCapacity::aclBytesReservedFor).sum();
+                - files.users().stream()
+                        .mapToInt(AclCapacity::aclBytesReservedFor)
+                        .sum();
         List<String> fitting = new ArrayList<>();
         for (String namespace : namespaces) {
             int size = aclBytesReservedFor(new NodeUser(

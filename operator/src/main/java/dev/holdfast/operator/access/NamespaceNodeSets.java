@@ -292,7 +292,8 @@ public final class NamespaceNodeSets {
                     reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
             if (redisSnapshot.isBootstrapped) {
                 quarantines.syncLeaseBoundsVersionWithRedis(
-                        version -> callAllNodes(it -> it.raiseVersion(version)), redisSnapshot.votes.areAllNodesReachable());
+                        version -> callAllNodes(it -> it.raiseVersion(version)),
+                        redisSnapshot.votes.areAllNodesReachable());
             }
             quarantines.reconcileLeaseBounds(set, redisSnapshot.namespacesBySetUid(), secrets.cachedSecrets());
             return redisSnapshot.files;
@@ -359,7 +360,8 @@ public final class NamespaceNodeSets {
         assert userChangeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersSynced(set)) {
-            deletedNamespaceLeaseWaits.remove(user.uid()); // Restart the wait: most nodes may still accept the old password.
+            deletedNamespaceLeaseWaits.remove(
+                    user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
         }
         if (!deletedNamespaceLeaseWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
@@ -431,8 +433,8 @@ public final class NamespaceNodeSets {
             nodeNonVotingSinceNanosBySetUid.keySet().retainAll(missing);
             missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
-            awaited.removeIf(
-                    uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now) >= NON_VOTING_NODE_WAIT_TIMEOUT.toNanos());
+            awaited.removeIf(uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now)
+                    >= NON_VOTING_NODE_WAIT_TIMEOUT.toNanos());
             return redisSnapshot.votes.adjustNodeStates(seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }

@@ -29,13 +29,16 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
     }
 
     boolean areAllNodesReachable() {
-        return !votingSetUidsByNodeIndex.isEmpty() && votingSetUidsByNodeIndex.stream().allMatch(Optional::isPresent);
+        return !votingSetUidsByNodeIndex.isEmpty()
+                && votingSetUidsByNodeIndex.stream().allMatch(Optional::isPresent);
     }
 
     /** Returns those of these logical sets whose quorum excludes at least one reachable Redis node. */
     Set<String> setUidsWithNonVotingNodes(Collection<String> uids) {
         return uids.stream()
-                .filter(uid -> votingSetUidsByNodeIndex.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
+                .filter(uid -> votingSetUidsByNodeIndex.stream()
+                        .flatMap(Optional::stream)
+                        .anyMatch(sets -> !sets.contains(uid)))
                 .collect(Collectors.toSet());
     }
 

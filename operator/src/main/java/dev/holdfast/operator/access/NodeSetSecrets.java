@@ -98,7 +98,8 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
         // remove that user.
-        Optional<Secret> nodeFilesSecret = store.readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName());
+        Optional<Secret> nodeFilesSecret =
+                store.readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName());
         Optional<Secret> backup = store.find(names.namespace(), names.backupSecretName());
         Optional<Secret> own = nodeFilesSecret.filter(it -> belongsToSet(set, it));
         Optional<Secret> intact = own.filter(NodeFiles::hasRequiredKeys)
@@ -113,14 +114,17 @@ final class NodeSetSecrets {
         NodeFiles wanted = change.apply(stored);
         List<SidecarPassword> before = wanted.users().stream()
                 .map(user -> readSidecarPassword(names, user))
-                .map(sidecarPassword -> mayHavePasswordOfOtherSet(set, sidecarPassword, isCopy) ? sidecarPassword.withoutPassword() : sidecarPassword)
+                .map(sidecarPassword -> mayHavePasswordOfOtherSet(set, sidecarPassword, isCopy)
+                        ? sidecarPassword.withoutPassword()
+                        : sidecarPassword)
                 .toList();
         String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
                 .map(sidecarPassword -> isNamespaceUnavailable(sidecarPassword)
                         ? sidecarPassword
-                        : withUnwrittenPassword(set, sidecarPassword, now).advanceRotation(request, now, secretPropagationTimeout))
+                        : withUnwrittenPassword(set, sidecarPassword, now)
+                                .advanceRotation(request, now, secretPropagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
                 wanted.operatorPassword(),
@@ -135,10 +139,14 @@ final class NodeSetSecrets {
         unwrittenPasswordsBySetAndUser.put(
                 uid,
                 after.stream()
-                        .filter(sidecarPassword -> sidecarPassword.secret().isEmpty() || sidecarPassword.differsFromSecret())
-                        .collect(Collectors.toMap(sidecarPassword -> sidecarPassword.user().uid(), SidecarPassword::password)));
+                        .filter(sidecarPassword ->
+                                sidecarPassword.secret().isEmpty() || sidecarPassword.differsFromSecret())
+                        .collect(Collectors.toMap(
+                                sidecarPassword -> sidecarPassword.user().uid(), SidecarPassword::password)));
         setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
-        store.write(nodeFilesSecret, LeaseBoundsStore.carryOverBounds(nodeFilesSecret, withOwner(set, files.toSecret(set))));
+        store.write(
+                nodeFilesSecret,
+                LeaseBoundsStore.carryOverBounds(nodeFilesSecret, withOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
@@ -156,7 +164,8 @@ final class NodeSetSecrets {
                                                 .endMetadata()
                                                 .build())));
         // Evict the state of deleted sets, because users can create and delete sets without limit.
-        Set<String> present = allNodeSets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
+        Set<String> present =
+                allNodeSets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
         lastFilesBySetUid.keySet().retainAll(present);
         setsWithUnsyncedUsers.retainAll(present);
         unwrittenPasswordsBySetAndUser.keySet().retainAll(present);
@@ -169,11 +178,14 @@ final class NodeSetSecrets {
             // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
             // it has no sidecars yet.
             if (!sidecarPassword.password().isEmpty()
-                    && (isMajorityConfigured || !sidecarPassword.differsFromSecret() || !NodeBootstrap.isBootstrapped(set))) {
+                    && (isMajorityConfigured
+                            || !sidecarPassword.differsFromSecret()
+                            || !NodeBootstrap.isBootstrapped(set))) {
                 String where = namespaceOf(sidecarPassword.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
-                errors.applyAndRecordFailure("Secret" + where, () -> writeCredentialsSecret(set, sidecarPassword, files));
+                errors.applyAndRecordFailure(
+                        "Secret" + where, () -> writeCredentialsSecret(set, sidecarPassword, files));
             }
         }
         recordRotationEvents(set, request, before, after);
@@ -201,10 +213,12 @@ final class NodeSetSecrets {
      * copied or the set does not own this one. A set that has merely lost its nodes' Secret keeps the sidecars'
      * password.
      */
-    private static boolean mayHavePasswordOfOtherSet(RedisNodeSet set, SidecarPassword sidecarPassword, boolean isCopy) {
+    private static boolean mayHavePasswordOfOtherSet(
+            RedisNodeSet set, SidecarPassword sidecarPassword, boolean isCopy) {
         return sidecarPassword.user().passwordHashes().isEmpty()
                 && (isCopy
-                        || sidecarPassword.secret()
+                        || sidecarPassword
+                                .secret()
                                 .filter(it -> it.hasOwnerReferenceFor(set))
                                 .isEmpty());
     }
@@ -223,8 +237,8 @@ final class NodeSetSecrets {
     private NodeFiles storedOrLastKnownFiles(RedisNodeSet set, Optional<Secret> nodeFilesSecret) {
         NodeFiles read = NodeFiles.read(nodeFilesSecret);
         NodeFiles before = lastFilesBySetUid.getOrDefault(set.getMetadata().getUid(), read);
-        boolean isLost =
-                nodeFilesSecret.isEmpty() || (read.users().isEmpty() && !before.users().isEmpty());
+        boolean isLost = nodeFilesSecret.isEmpty()
+                || (read.users().isEmpty() && !before.users().isEmpty());
         return isLost ? before : read;
     }
 
@@ -268,7 +282,11 @@ final class NodeSetSecrets {
         return password.isEmpty() || password.equals(sidecarPassword.password())
                 ? sidecarPassword
                 : new SidecarPassword(
-                        sidecarPassword.user(), sidecarPassword.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
+                        sidecarPassword.user(),
+                        sidecarPassword.secret(),
+                        password,
+                        SecretStore.annotation(set, ROTATE_ANNOTATION),
+                        now);
     }
 
     private Optional<Secret> findCredentialsSecret(NodeSetNames names, NodeUser user) {
@@ -304,7 +322,11 @@ final class NodeSetSecrets {
         return files.users().stream()
                 .filter(user -> user.passwordHashes().size() > 1)
                 .map(user -> readSidecarPassword(NodeSetNames.of(set), user))
-                .anyMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().getLast().equals(NodeUser.hash(sidecarPassword.password())));
+                .anyMatch(sidecarPassword -> sidecarPassword
+                        .user()
+                        .passwordHashes()
+                        .getLast()
+                        .equals(NodeUser.hash(sidecarPassword.password())));
     }
 
     /** Whether the credentials Secret for this user's sidecars exists. */
@@ -324,8 +346,8 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::caBundle).orElse("");
         Secret wanted = namespaceOf(sidecarPassword.user())
-                .map(namespace -> withoutInstanceLabel(
-                        sidecarPassword.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
+                .map(namespace -> withoutInstanceLabel(sidecarPassword.desiredSecret(
+                        names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
                 .orElseGet(() -> withOwner(
                         set,
                         sidecarPassword.desiredSecret(
@@ -359,12 +381,13 @@ final class NodeSetSecrets {
     }
 
     /** Returns the CA bundles, as PEM, that sidecars may currently trust. */
-    private List<String> trustedCaBundles(RedisNodeSet set, Optional<Secret> nodeFilesSecret, List<SidecarPassword> sidecarPasswords) {
+    private List<String> trustedCaBundles(
+            RedisNodeSet set, Optional<Secret> nodeFilesSecret, List<SidecarPassword> sidecarPasswords) {
         // Ignore the per-namespace Secrets of the cluster's Redis, because anyone who can edit one could add their own
         // CA.
         Stream<Secret> sidecarSecrets = sidecarPasswords.stream()
-                .filter(sidecarPassword ->
-                        namespaceOf(sidecarPassword.user()).isEmpty() && !sidecarPassword.password().isEmpty())
+                .filter(sidecarPassword -> namespaceOf(sidecarPassword.user()).isEmpty()
+                        && !sidecarPassword.password().isEmpty())
                 .flatMap(sidecarPassword -> sidecarPassword.secret().stream());
         return Stream.concat(
                         Optional.ofNullable(
@@ -382,8 +405,8 @@ final class NodeSetSecrets {
             RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
         String deduplicationKey = Integer.toHexString(request.hashCode());
         boolean isRotationRequested = before.stream()
-                .anyMatch(sidecarPassword ->
-                        !sidecarPassword.password().isEmpty() && !sidecarPassword.rotationRequestId().equals(request));
+                .anyMatch(sidecarPassword -> !sidecarPassword.password().isEmpty()
+                        && !sidecarPassword.rotationRequestId().equals(request));
         if (isRotationRequested && !request.isEmpty()) {
             events.normal(
                     set,
@@ -391,11 +414,13 @@ final class NodeSetSecrets {
                     deduplicationKey,
                     "the Redis nodes accept new passwords, and sidecars get them in their Secret");
         }
-        boolean isRotationComplete =
-                after.stream().allMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().size() == 1);
+        boolean isRotationComplete = after.stream()
+                .allMatch(sidecarPassword ->
+                        sidecarPassword.user().passwordHashes().size() == 1);
         if (isRotationComplete
                 && before.stream()
-                        .anyMatch(sidecarPassword -> sidecarPassword.user().passwordHashes().size() > 1)) {
+                        .anyMatch(sidecarPassword ->
+                                sidecarPassword.user().passwordHashes().size() > 1)) {
             events.normal(set, "PasswordChanged", deduplicationKey, "the Redis nodes accept the new passwords only");
         }
     }

@@ -81,8 +81,11 @@ final class PendingLeaseBounds {
     }
 
     private LeaseBound newPendingBound() {
-        Instant until =
-                wallClock.instant().plus(secretPropagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
+        Instant until = wallClock
+                .instant()
+                .plus(secretPropagationTimeout)
+                .plusSeconds(1)
+                .truncatedTo(ChronoUnit.SECONDS);
         return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 

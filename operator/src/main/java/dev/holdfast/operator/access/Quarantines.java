@@ -136,7 +136,8 @@ public final class Quarantines {
     void reconcileLeaseBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
             lastKnownLeaseBounds = leaseBoundsStore.update(
-                    set, before -> pendingLeaseBounds.computeNextBounds(before, namespaces, cached, maxLeaseDuration(set)));
+                    set,
+                    before -> pendingLeaseBounds.computeNextBounds(before, namespaces, cached, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
             lastKnownLeaseBounds = LeaseBounds.NONE;
             log.atWarn()
@@ -153,22 +154,24 @@ public final class Quarantines {
      *     again
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    EarlyAdmission earlyQuarantineEndPolicyFor(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
+    EarlyAdmission earlyQuarantineEndPolicyFor(
+            RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
                 return inBackground(() -> {
                     String namespace = namespaces.get(uid);
-                    Duration bound =
-                            namespace == null ? readMaxLeaseBoundOfAllNamespaces(set, namespaces) : readRequiredQuarantine(set, uid, namespace);
+                    Duration bound = namespace == null
+                            ? readMaxLeaseBoundOfAllNamespaces(set, namespaces)
+                            : readRequiredQuarantine(set, uid, namespace);
                     return new Bound(Collections.max(List.of(bound, MIN_QUARANTINE)), trustsWallClocks);
                 });
             }
 
             @Override
             public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
-                return inBackground(
-                        () -> wallClockRecoveryPolicy.mayEndQuarantineEarly(set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
+                return inBackground(() -> wallClockRecoveryPolicy.mayEndQuarantineEarly(
+                        set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
             }
         };
     }
@@ -198,8 +201,8 @@ public final class Quarantines {
             }
             Duration published =
                     PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
-            return Collections.max(
-                    List.of(published, leaseBoundsStore.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
+            return Collections.max(List.of(
+                    published, leaseBoundsStore.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
             leaseBoundReadPermits.release();
         }

@@ -46,7 +46,8 @@ final class WallClockRecoveryPolicy {
      * @param minTimeSinceDataLoss the minimum time that has passed since the data loss
      * @param clockOffsets reads each node's wall clock minus the operator's
      */
-    boolean mayEndQuarantineEarly(RedisNodeSet set, Duration minTimeSinceDataLoss, Supplier<List<Outcome<Duration>>> clockOffsets) {
+    boolean mayEndQuarantineEarly(
+            RedisNodeSet set, Duration minTimeSinceDataLoss, Supplier<List<Outcome<Duration>>> clockOffsets) {
         long now = nanoClock.getAsLong();
         Duration maxLeaseDuration = set.getSpec().maxLeaseDuration();
         synchronized (this) {

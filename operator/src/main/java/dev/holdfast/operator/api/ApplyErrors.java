@@ -136,6 +136,8 @@ public final class ApplyErrors {
      * object, the kubectl command that grants it is appended.
      */
     public String joinedMessages(Supplier<AdoptionPermission> requiredPermission) {
-        return lacksAdoptionPermission ? joinedMessages() + "; " + requiredPermission.get().grantInstructions() : joinedMessages();
+        return lacksAdoptionPermission
+                ? joinedMessages() + "; " + requiredPermission.get().grantInstructions()
+                : joinedMessages();
     }
 }

@@ -91,7 +91,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      *
      * @param creationValidator throws an {@link IllegalArgumentException} if the object must not be created
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion, BiConsumer<P, R> creationValidator) {
+    public ManagedResources(
+            Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion, BiConsumer<P, R> creationValidator) {
         super(kind, kind.getSimpleName());
         this.isDeletableByThisVersion = isDeletableByThisVersion;
         this.creationValidator = creationValidator;

@@ -91,7 +91,8 @@ final class ClientConnection extends LimitedConnection {
      * server's fault and not the client's.
      */
     boolean hadReadBacklogWithin(Duration time) {
-        return lastFullBufferReadNanos.isPresent() && System.nanoTime() - lastFullBufferReadNanos.getAsLong() < time.toNanos();
+        return lastFullBufferReadNanos.isPresent()
+                && System.nanoTime() - lastFullBufferReadNanos.getAsLong() < time.toNanos();
     }
 
     @Override

@@ -60,7 +60,10 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         super(
                 vertx,
                 new ConnectionLimits(
-                        limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.requestPhaseTimeout()));
+                        limits.maxConnections(),
+                        limits.maxBufferedBytes(),
+                        IDLE_TIMEOUT,
+                        limits.requestPhaseTimeout()));
         this.name = name;
         this.tlsEngineFactory = tlsEngineFactory;
     }
@@ -137,8 +140,9 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         long now = System.nanoTime();
         Map<InetAddress, Long> usageByPeer = new HashMap<>();
         for (ClientConnection connection : candidates) {
-            int weight =
-                    connection.nanosInRequestPhase(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
+            int weight = connection.nanosInRequestPhase(now) > SLOW_CONNECTION_THRESHOLD.toNanos()
+                    ? SLOW_CONNECTION_WEIGHT
+                    : 1;
             usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
         }
         InetAddress heaviestPeer = Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue())

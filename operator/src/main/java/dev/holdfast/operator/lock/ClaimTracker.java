@@ -147,8 +147,8 @@ final class ClaimTracker {
         Map<String, PodReport> before = latestReports.reportsByPod;
         confirmAtNanosBySuspectedClaim.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
-        for (Set<String> names :
-                List.of(suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastRenewalSeenNanosByPod.keySet())) {
+        for (Set<String> names : List.of(
+                suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastRenewalSeenNanosByPod.keySet())) {
             names.removeIf(pod -> !reportsByPod.containsKey(pod)
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
@@ -161,7 +161,9 @@ final class ClaimTracker {
     }
 
     private Set<String> renewingUnreportedHolders() {
-        return unreportedHolders.stream().filter(lastRenewalSeenNanosByPod::containsKey).collect(toUnmodifiableSet());
+        return unreportedHolders.stream()
+                .filter(lastRenewalSeenNanosByPod::containsKey)
+                .collect(toUnmodifiableSet());
     }
 
     /**

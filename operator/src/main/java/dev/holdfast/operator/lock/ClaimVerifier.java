@@ -122,7 +122,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lockName())))
                 .filter(pod -> LockHolders.reportedTokens(pods.lockName(), pod).isEmpty())
                 .isEmpty());
-        return pods.withRedisCheckResults(heldLease -> TermEndReasons.historyShowsLeaseEndedOnRedis(lock, heldLease), routed, routed);
+        return pods.withRedisCheckResults(
+                heldLease -> TermEndReasons.historyShowsLeaseEndedOnRedis(lock, heldLease), routed, routed);
     }
 
     private void startDueReads() {

@@ -50,7 +50,9 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
     private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
     DegradedCondition {
-        affectedPods = affectedPods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
+        affectedPods = affectedPods.stream()
+                .limit(DistributedLockStatus.MOST_DEGRADED_PODS)
+                .toList();
     }
 
     /** Creates a condition for a problem that concerns no particular pods. */

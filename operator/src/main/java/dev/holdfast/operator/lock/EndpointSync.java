@@ -115,7 +115,9 @@ public final class EndpointSync {
     /** Detects a change of the lock's pods since its last sync. Empty if there is none. */
     private Optional<ChangedLock> detectChange(DistributedLock lock) {
         String name = lock.getMetadata().getName();
-        List<Pod> pods = reconcileContextFor(lock).getSecondaryResourcesAsStream(Pod.class).toList();
+        List<Pod> pods = reconcileContextFor(lock)
+                .getSecondaryResourcesAsStream(Pod.class)
+                .toList();
         Set<String> podVersions = podVersions(pods.stream());
         if (podVersions.equals(syncedPodVersionsByLockUid.get(lock.getMetadata().getUid()))) {
             return Optional.empty();

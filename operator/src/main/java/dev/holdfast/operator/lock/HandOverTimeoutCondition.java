@@ -24,7 +24,8 @@ final class HandOverTimeoutCondition {
     static void addTo(Conditions conditions, LockHolders pods, String field) {
         List<String> ignoring = pods.livePods().stream()
                 .filter(pod -> pods.holderPods().contains(pod) || pods.isCampaigning(pod))
-                .filter(pod -> !LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.HAND_OVER_TIMEOUT))
+                .filter(pod ->
+                        !LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.HAND_OVER_TIMEOUT))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();

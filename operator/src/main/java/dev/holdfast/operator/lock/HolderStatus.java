@@ -52,7 +52,8 @@ record HolderStatus(
 
     @Override
     public void setHolderConditions(Conditions conditions) {
-        Optional<Holder> elsewhere = crossClusterStatus.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
+        Optional<Holder> elsewhere =
+                crossClusterStatus.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
         } else if (pods.leases().isEmpty()) {

@@ -96,7 +96,8 @@ final class LockEventSources {
                         .withNamespaces(namespaces)
                         .withInformerListLimit(ManagedResources.LIST_PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(set -> locksAffectedByNodeSet(set, context))
-                        .withPrimaryToSecondaryMapper((DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetIdOf(lock)))
+                        .withPrimaryToSecondaryMapper(
+                                (DistributedLock lock) -> Set.of(nodeSetSelector.nodeSetIdOf(lock)))
                         .build(),
                 context);
         nodeSetInformer = sets;
@@ -146,7 +147,8 @@ final class LockEventSources {
     }
 
     private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {
-        return cachedPods().filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName()))
+        return cachedPods()
+                .filter(pod -> kubernetesNode.equals(pod.getSpec().getNodeName()))
                 .flatMap(pod -> locksOf(pod).stream());
     }
 

@@ -50,7 +50,8 @@ import java.util.stream.Stream;
         // event would correct that.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
+        informer =
+                @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
@@ -97,7 +98,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 clusterRedisNodesLookup,
                 sharedSets,
                 new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)));
-        this.eventSources = new LockEventSources(client, wallClock, nanoClock, nodeSetSettings, choice, sharedSets, lockAdmin);
+        this.eventSources =
+                new LockEventSources(client, wallClock, nanoClock, nodeSetSettings, choice, sharedSets, lockAdmin);
         this.locksWithoutWorker = new ResourceCounter<>(eventSources::hasHolderWithoutWorker);
         this.dependencies = new LockReconciliation.Dependencies(
                 wallClock,
@@ -109,7 +111,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSetSettings,
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
-                new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine, nodeSetSettings.sidecarImage()),
+                new LockResourceApplier(
+                        dedicatedNodeSetCreator, patches, extendQuarantine, nodeSetSettings.sidecarImage()),
                 new HandoverRequester(
                         client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),
@@ -184,14 +187,17 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     lock.getSpec(), holders, Set.of(), dependencies.wallClock().instant());
-            dependencies.resourceApplier().updateEndpointsAndLabels(lock, holders, routing.trafficTargets(), errors, context);
+            dependencies
+                    .resourceApplier()
+                    .updateEndpointsAndLabels(lock, holders, routing.trafficTargets(), errors, context);
         }
     }
 
     @Override
     public List<EventSource<?, DistributedLock>> prepareEventSources(EventSourceContext<DistributedLock> context) {
         return Stream.concat(
-                        dependencies.resourceApplier().eventSources(context).stream(), eventSources.prepare(context).stream())
+                        dependencies.resourceApplier().eventSources(context).stream(),
+                        eventSources.prepare(context).stream())
                 .toList();
     }
 

@@ -114,22 +114,25 @@ final class LockReconciliation {
         this.configurationSecret = context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
                 .findAny();
-        this.currentConfiguration = configurationSecret.map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
+        this.currentConfiguration = configurationSecret
+                .map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
                 .filter(text -> !text.isEmpty());
-        this.configurationUnlessOrphaned = configurationSecret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : currentConfiguration;
+        this.configurationUnlessOrphaned =
+                configurationSecret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : currentConfiguration;
         this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.findLock(it, name));
     }
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> nodeSetCache) {
-        Optional<Waiting> missingSharedSetReference =
-                dependencies.nodeSetSelector.checkLockNamesSharedSet(lock, configurationUnlessOrphaned.isEmpty(), nodeSetCache);
+        Optional<Waiting> missingSharedSetReference = dependencies.nodeSetSelector.checkLockNamesSharedSet(
+                lock, configurationUnlessOrphaned.isEmpty(), nodeSetCache);
         LockHolders earlier = LockHolders.of(name, cachedPods());
         LockLayout lockLayout = chooseNodesAndShardCount(earlier, missingSharedSetReference);
         if (LockReconciler.isMigrating(lock) && !lockLayout.isMigrating()) {
             // Before a migration completes, list the pods from the API server. Even a current cache can lack the newest
             // pod, which could become a second holder with the old configuration.
-            lockLayout = chooseNodesAndShardCount(LockHolders.of(name, listPodsFromApiServer()), missingSharedSetReference);
+            lockLayout =
+                    chooseNodesAndShardCount(LockHolders.of(name, listPodsFromApiServer()), missingSharedSetReference);
         }
         NodeSetResolution nodes = lockLayout.nodes();
         releaseLeasesOfTerminatedPods(nodes);
@@ -148,14 +151,14 @@ final class LockReconciliation {
             CrossClusterStatus crossClusterStatus =
                     CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, missingSharedSetReference);
             applyKubernetesObjects(effectiveLayout, owners, crossClusterStatus);
-            pause.ifPresent(
-                    it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.pauseController.withdrawExpiredShardClaims(it, owners)));
+            pause.ifPresent(it -> errors.runOrThrowIfTransient(
+                    "Pod", () -> dependencies.pauseController.withdrawExpiredShardClaims(it, owners)));
             refreshSidecarVolumes(
                     nodes, () -> dependencies.volumeRefresher.triggerRefresh(lock, owners, effectiveLayout.resize()));
             PauseController.PauseStatus pauseStatus =
                     dependencies.pauseController.nextPauseStatus(lock, isPaused, nodes, pause, owners);
-            boolean isWritten =
-                    writeStatus(nodes, owners, crossClusterStatus, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
+            boolean isWritten = writeStatus(
+                    nodes, owners, crossClusterStatus, new ShardStatus(lock, owners, effectiveLayout, pauseStatus));
             resumeUnlessPaused(nodes, owners, isPaused, pause, isWritten);
         } else {
             LockHolders holders = readHolders(nodes, nodeSetCache);
@@ -175,11 +178,17 @@ final class LockReconciliation {
             Optional<PreferredCondition> preferred = reconcileHandovers(succession, crossClusterStatus, pause);
             refreshSidecarVolumes(
                     nodes,
-                    () -> dependencies.volumeRefresher.triggerRefresh(lock, holders, crossClusterStatus.isPausedByOtherCluster()));
+                    () -> dependencies.volumeRefresher.triggerRefresh(
+                            lock, holders, crossClusterStatus.isPausedByOtherCluster()));
             PauseController.PauseStatus pauseStatus =
                     dependencies.pauseController.nextPauseStatus(lock, isPaused, nodes, pause, holders);
             HolderStatus status = new HolderStatus(
-                    lock, holders, crossClusterStatus, pauseStatus, preferred, degradedCondition(succession, crossClusterStatus));
+                    lock,
+                    holders,
+                    crossClusterStatus,
+                    pauseStatus,
+                    preferred,
+                    degradedCondition(succession, crossClusterStatus));
             boolean isWritten = writeStatus(nodes, holders, crossClusterStatus, status);
             notifyWaitingPods(holders);
             resumeUnlessPaused(nodes, holders, isPaused, pause, isWritten);
@@ -207,7 +216,8 @@ final class LockReconciliation {
             dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
             routeTraffic(holders, Optional.empty(), false);
             Succession succession = dependencies.handoverRequester.plan(lock, holders, errors);
-            Optional<PreferredCondition> preferred = reconcileHandovers(succession, crossClusterStatus, Optional.empty());
+            Optional<PreferredCondition> preferred =
+                    reconcileHandovers(succession, crossClusterStatus, Optional.empty());
             HolderStatus status = new HolderStatus(
                     lock,
                     holders,
@@ -232,8 +242,8 @@ final class LockReconciliation {
     }
 
     private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
-        LockHolders reported =
-                LockHolders.of(name, cachedPods()).withoutLeasesOlderThan(CrossClusterStatus.remoteHolderToken(sharedLock));
+        LockHolders reported = LockHolders.of(name, cachedPods())
+                .withoutLeasesOlderThan(CrossClusterStatus.remoteHolderToken(sharedLock));
         return checkClaims(reported, lock.getSpec().holders(), nodes, nodeSetCache);
     }
 
@@ -257,13 +267,18 @@ final class LockReconciliation {
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
         NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentConfiguration);
-        nodes = SharingRules.blockUnlessLockNamesSharedSet(nodes, missingSharedSetReference, configurationUnlessOrphaned);
+        nodes = SharingRules.blockUnlessLockNamesSharedSet(
+                nodes, missingSharedSetReference, configurationUnlessOrphaned);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, configurationUnlessOrphaned);
         nodes = SharingRules.isFirstConfigurationFor(nodes, configurationUnlessOrphaned)
                 ? dependencies.nodeSetSelector.checkLockIsNotSharedElsewhere(lock, nodes)
                 : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
-                lock, currentConfiguration, configurationSecret.flatMap(LockResources::recordedMaxLeaseDuration), nodes, pods);
+                lock,
+                currentConfiguration,
+                configurationSecret.flatMap(LockResources::recordedMaxLeaseDuration),
+                nodes,
+                pods);
         lockLayout.requeueDelay().ifPresent(requeueDelays::add);
         return lockLayout;
     }
@@ -282,13 +297,21 @@ final class LockReconciliation {
     /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaims(
             LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
-        Optional<NodeSetInUse> used =
-                NodeSetInUse.of(lock, nodes, currentConfiguration, reported, nodeSetCache, dependencies.nodeSetSettings);
+        Optional<NodeSetInUse> used = NodeSetInUse.of(
+                lock, nodes, currentConfiguration, reported, nodeSetCache, dependencies.nodeSetSettings);
         return dependencies.claimVerifier.checkClaims(lock, used, reported, slots);
     }
 
-    private void applyKubernetesObjects(LockLayout lockLayout, LockHolders holders, CrossClusterStatus crossClusterStatus) {
-        dependencies.resourceApplier.apply(lock, configurationSecret, lockLayout, holders, crossClusterStatus.isPausedByOtherCluster(), errors, context);
+    private void applyKubernetesObjects(
+            LockLayout lockLayout, LockHolders holders, CrossClusterStatus crossClusterStatus) {
+        dependencies.resourceApplier.apply(
+                lock,
+                configurationSecret,
+                lockLayout,
+                holders,
+                crossClusterStatus.isPausedByOtherCluster(),
+                errors,
+                context);
         dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
     }
 
@@ -325,7 +348,8 @@ final class LockReconciliation {
         LockAdmin lockAdmin = dependencies.lockAdmin;
         String lockName = name; // Copied so that the long-lived lambda does not capture this object.
         return nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum()
-                ? nodeSet.map(it -> (pod, ttl) -> lockAdmin.markHolderUnreachableAsync(it, ready.nodes(), lockName, pod, ttl))
+                ? nodeSet.map(
+                        it -> (pod, ttl) -> lockAdmin.markHolderUnreachableAsync(it, ready.nodes(), lockName, pod, ttl))
                 : Optional.empty();
     }
 
@@ -333,12 +357,15 @@ final class LockReconciliation {
             Succession succession, CrossClusterStatus crossClusterStatus, Optional<PauseState> pause) {
         LockHolders holders = succession.pods();
         errors.runOrThrowIfTransient("Pod", () -> requestHandover(succession));
-        pause.ifPresent(
-                it -> errors.runOrThrowIfTransient("Pod", () -> dependencies.pauseController.requestHandovers(lock, it, holders)));
+        pause.ifPresent(it -> errors.runOrThrowIfTransient(
+                "Pod", () -> dependencies.pauseController.requestHandovers(lock, it, holders)));
         dependencies.handoverRequester.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A user's request for a hand-over to another cluster is acted on only after the status has recorded it, so
         // reconcile again soon.
-        if (crossClusterStatus.handover().filter(it -> it.isUnrecordedRequest(lock)).isPresent()) {
+        if (crossClusterStatus
+                .handover()
+                .filter(it -> it.isUnrecordedRequest(lock))
+                .isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
         return PreferredCondition.of(succession);
@@ -369,7 +396,8 @@ final class LockReconciliation {
         }
     }
 
-    private Optional<DegradedCondition> degradedCondition(Succession succession, CrossClusterStatus crossClusterStatus) {
+    private Optional<DegradedCondition> degradedCondition(
+            Succession succession, CrossClusterStatus crossClusterStatus) {
         Optional<Outage> outage =
                 Outage.of(lock.getSpec(), succession.pods(), crossClusterStatus, succession::whyUnreadyHolderStays);
         Optional<Duration> grace = dependencies.outageTimers.remainingGracePeriod(lock, outage);
@@ -381,9 +409,13 @@ final class LockReconciliation {
      * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
      */
     private boolean writeStatus(
-            NodeSetResolution nodes, LockHolders holders, CrossClusterStatus crossClusterStatus, ModeSpecificStatus mode) {
+            NodeSetResolution nodes,
+            LockHolders holders,
+            CrossClusterStatus crossClusterStatus,
+            ModeSpecificStatus mode) {
         NodeSetResolution shown = errors.isEmpty() ? nodes : withApplyErrors(nodes);
-        boolean isWritten = dependencies.statusWriter.write(lock, configurationSecret, shown, holders, crossClusterStatus, mode);
+        boolean isWritten =
+                dependencies.statusWriter.write(lock, configurationSecret, shown, holders, crossClusterStatus, mode);
         if (!isWritten) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
@@ -400,8 +432,8 @@ final class LockReconciliation {
      * needs it in the status to continue the migration.
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
-        String refusals =
-                errors.joinedMessages(() -> AdoptionPermission.requiredFor(lock, dependencies.nodeSetSettings.operatorNamespace()));
+        String refusals = errors.joinedMessages(
+                () -> AdoptionPermission.requiredFor(lock, dependencies.nodeSetSettings.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED)
                                 || reason.equals(ShardMigration.REASON_MODE_CHANGING))

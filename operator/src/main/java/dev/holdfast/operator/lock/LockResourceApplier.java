@@ -86,19 +86,24 @@ final class LockResourceApplier {
             // configuration.
             SidecarCompatibility sidecars =
                     usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
-                            ? existingSecret.map(wanted::recordedSidecarCompatibility)
+                            ? existingSecret
+                                    .map(wanted::recordedSidecarCompatibility)
                                     .orElse(SidecarCompatibility.ANY_VERSION)
                                     .next(sidecarImage, holders.livePods())
                             : SidecarCompatibility.ANY_VERSION;
             errors.applyAndRecordFailure("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
-                existingSecret.filter(Orphans::isOrphan).ifPresent(orphan -> rejectOrphanOfSharedLock(wanted, orphan, ready.nodes()));
+                existingSecret
+                        .filter(Orphans::isOrphan)
+                        .ifPresent(orphan -> rejectOrphanOfSharedLock(wanted, orphan, ready.nodes()));
                 if (usesClusterRedis(lock)
-                        && existingSecret.filter(it -> it.getData().equals(next.getData()))
+                        && existingSecret
+                                .filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
                     extendQuarantine.accept(
                             ready.nodes().uid(),
-                            Stream.concat(existingSecret.stream(), Stream.of(next)).toList());
+                            Stream.concat(existingSecret.stream(), Stream.of(next))
+                                    .toList());
                 }
                 secrets.apply(lock, List.of(next), context);
             });
@@ -128,10 +133,11 @@ final class LockResourceApplier {
     /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
     void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
-                .forEach(pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lockName(), pod)));
+                .forEach(pod ->
+                        errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lockName(), pod)));
         holders.podsWithOnlyEndedLeases()
-                .forEach(
-                        pod -> errors.runOrThrowIfTransient("Pod", () -> patches.withdrawContradictedClaim(holders.lockName(), pod)));
+                .forEach(pod -> errors.runOrThrowIfTransient(
+                        "Pod", () -> patches.withdrawContradictedClaim(holders.lockName(), pod)));
     }
 
     /**

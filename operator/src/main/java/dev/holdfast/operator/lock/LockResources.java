@@ -107,7 +107,8 @@ final class LockResources {
     /** Reads back the sidecar compatibility state that {@link #configurationSecret} stored in this Secret. */
     SidecarCompatibility recordedSidecarCompatibility(Secret secret) {
         return new SidecarCompatibility(
-                LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
+                LockFile.requiresLeaseLimit(
+                        Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
                 Optional.of(SecretStore.annotation(secret, INCOMPATIBLE_IMAGE_ANNOTATION))
                         .filter(image -> !image.isEmpty()));
     }
@@ -150,7 +151,8 @@ final class LockResources {
     }
 
     static boolean isHolderService(Service service) {
-        return HOLDER_COMPONENT_LABEL_VALUE.equals(service.getMetadata().getLabels().get(COMPONENT_LABEL));
+        return HOLDER_COMPONENT_LABEL_VALUE.equals(
+                service.getMetadata().getLabels().get(COMPONENT_LABEL));
     }
 
     /** The spec of the holders' Service, if the lock has one. */
@@ -173,7 +175,9 @@ final class LockResources {
 
     /** The EndpointSlice of the holders' Service. The holders are its only endpoints. */
     List<EndpointSlice> endpointSlices(List<Pod> holders) {
-        return holderServiceSpec().map(service -> buildEndpointSlice(service, holders)).toList();
+        return holderServiceSpec()
+                .map(service -> buildEndpointSlice(service, holders))
+                .toList();
     }
 
     private EndpointSlice buildEndpointSlice(HolderService exposed, List<Pod> holders) {

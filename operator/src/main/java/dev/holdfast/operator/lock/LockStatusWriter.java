@@ -96,7 +96,11 @@ final class LockStatusWriter {
      * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
      * is paused or its spec has changed, because that needs a full reconciliation.
      */
-    void writeHolders(DistributedLock lock, LockHolders pods, CrossClusterStatus crossClusterStatus, ModeSpecificStatus modeStatus) {
+    void writeHolders(
+            DistributedLock lock,
+            LockHolders pods,
+            CrossClusterStatus crossClusterStatus,
+            ModeSpecificStatus modeStatus) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
         if (before.observedGeneration() == lock.getMetadata().getGeneration()
                 && !Boolean.TRUE.equals(before.barred())) {
@@ -141,7 +145,10 @@ final class LockStatusWriter {
                 conditions.list(),
                 modeStatus instanceof ShardStatus
                         ? null
-                        : holders.stream().findFirst().or(crossClusterStatus::remoteHolder).orElse(null),
+                        : holders.stream()
+                                .findFirst()
+                                .or(crossClusterStatus::remoteHolder)
+                                .orElse(null),
                 holders,
                 everywhere.isEmpty() ? null : modeStatus.formatHeldBy(everywhere),
                 pods.candidateCount(),
@@ -154,7 +161,10 @@ final class LockStatusWriter {
                         new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
                 modeStatus.pauseStatus().mayHavePauseMarker() ? true : null,
                 crossClusterStatus.localClusterName().orElse(null),
-                crossClusterStatus.standbyReadyCondition().map(StandbyReadyCondition::clusters).orElse(null),
+                crossClusterStatus
+                        .standbyReadyCondition()
+                        .map(StandbyReadyCondition::clusters)
+                        .orElse(null),
                 crossClusterStatus.handover().map(ClusterHandover::request).orElse(null),
                 modeStatus.shardCount() == 0 ? null : modeStatus.shardCount(),
                 modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null));

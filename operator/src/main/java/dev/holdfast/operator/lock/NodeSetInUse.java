@@ -53,7 +53,8 @@ record NodeSetInUse(ResourceID nodeSetId, String uid, Optional<String> clusterNa
                     .map(set -> new NodeSetInUse(
                             ResourceID.fromResource(set),
                             NodeSetNames.uid(set),
-                            Optional.of(settings.clusterName()).filter(NodeSetNames.sharingClusterNames(set)::contains)));
+                            Optional.of(settings.clusterName())
+                                    .filter(NodeSetNames.sharingClusterNames(set)::contains)));
         }
         return configuration
                 .flatMap(NodeSetInUse::parseNodes)

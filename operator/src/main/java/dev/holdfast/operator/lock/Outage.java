@@ -116,7 +116,9 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         REASON_HOLDER_NOT_READY,
                         heldLease.pod(),
                         "it gets no traffic, because " + whyNotReady(pods.lockName(), heldLease, whyHolderStays)),
-                LockHolders.runsUnderHoldfastRun(pods.lockName(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
+                LockHolders.runsUnderHoldfastRun(pods.lockName(), heldLease.pod())
+                        ? startupTimeout(spec)
+                        : gracePeriod);
     }
 
     private static String whyNotReady(
@@ -197,7 +199,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
 
     private static Optional<Outage> detectHolderNotUsingLock(LockHolders pods) {
         if (!pods.holderPods().stream()
-                .allMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED))) {
+                .allMatch(pod ->
+                        LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED))) {
             return Optional.empty();
         }
         return pods.livePods().stream()

@@ -188,8 +188,8 @@ final class PauseController {
      */
     private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
-                .anyMatch(lease ->
-                        !lease.isRenewalBlocked() && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyCampaigning(pods)));
+                .anyMatch(lease -> !lease.isRenewalBlocked()
+                        && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
@@ -211,8 +211,8 @@ final class PauseController {
             }
         }
         tokens.forEach((name, token) -> pods.pod(name)
-                .ifPresent(pod ->
-                        requestHandover(pods.lockName(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
+                .ifPresent(pod -> requestHandover(
+                        pods.lockName(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
     /**
@@ -245,13 +245,16 @@ final class PauseController {
             LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new PauseStatus(
-                    Optional.of(SuspendedCondition.of(nodes, observedPause, pods, SuspendedCondition.isConfirmed(lock))),
+                    Optional.of(
+                            SuspendedCondition.of(nodes, observedPause, pods, SuspendedCondition.isConfirmed(lock))),
                     true);
         }
         MarkerRemoval markerRemoval = markerRemovalsByLockUid.get(uid(lock));
         return new PauseStatus(
                 Optional.empty(),
-                isPaused || (statusRecordsPauseMarker(lock) && (markerRemoval == null || !markerRemoval.isConfirmedByAllNodes)));
+                isPaused
+                        || (statusRecordsPauseMarker(lock)
+                                && (markerRemoval == null || !markerRemoval.isConfirmedByAllNodes)));
     }
 
     /** The delay until the next reconciliation of a paused lock. */
@@ -314,7 +317,8 @@ final class PauseController {
             return Optional.of(POLL_INTERVAL);
         }
         boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lockName());
-        markerRemovalsByLockUid.put(uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
+        markerRemovalsByLockUid.put(
+                uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
         return Optional.of(
                 isConfirmedByAllNodes && statusRecordsPauseMarker(lock)
                         ? LockStatusWriter.CACHE_SYNC_DELAY
@@ -339,7 +343,9 @@ final class PauseController {
     }
 
     private static boolean wouldKeepRunningWithoutLock(String pod, LockHolders pods) {
-        return pods.pod(pod).filter(SuspendedCondition::wouldKeepRunningWithoutLock).isPresent();
+        return pods.pod(pod)
+                .filter(SuspendedCondition::wouldKeepRunningWithoutLock)
+                .isPresent();
     }
 
     private static boolean isAnyCampaigning(LockHolders pods) {

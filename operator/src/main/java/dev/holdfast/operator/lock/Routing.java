@@ -31,7 +31,10 @@ import org.jspecify.annotations.Nullable;
  * @param needsPeriodicRecheck whether the result can change even if no pod does
  */
 record Routing(
-        List<Pod> trafficTargets, List<Pod> unreachablePods, boolean mayHaveHolderOnLostNode, boolean needsPeriodicRecheck) {
+        List<Pod> trafficTargets,
+        List<Pod> unreachablePods,
+        boolean mayHaveHolderOnLostNode,
+        boolean needsPeriodicRecheck) {
 
     /**
      * A terminating pod that still exists this long after its grace period counts as unreachable, because a healthy
@@ -81,15 +84,16 @@ record Routing(
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
-                        && (!spec.exposure().equals(Exposure.NONE) || LockHolders.hasReadinessGate(pods.lockName(), pod)))
+                        && (!spec.exposure().equals(Exposure.NONE)
+                                || LockHolders.hasReadinessGate(pods.lockName(), pod)))
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
             Predicate<Pod> isReplacement = pod ->
                     !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
             if (pods.livePods().stream().anyMatch(isReplacement)) {
-                isUnreachable =
-                        isUnreachable.or(pod -> pod.equals(holder) || !(holders.contains(pod) || isReplacement.test(pod)));
+                isUnreachable = isUnreachable.or(
+                        pod -> pod.equals(holder) || !(holders.contains(pod) || isReplacement.test(pod)));
             }
         }
 
@@ -130,7 +134,9 @@ record Routing(
             // A standby's report names only one holder. So with several holders, a standby also counts if it has
             // recently reported its start or a hand-over.
             Duration recently = spec.leaseDuration().plus(UNREADY_GRACE_PERIOD.multipliedBy(2));
-            return LockHolders.conditionMessage(pods.lockName(), standby).report().equals(follows)
+            return LockHolders.conditionMessage(pods.lockName(), standby)
+                            .report()
+                            .equals(follows)
                     || (spec.holders() > 1
                             && LockHolders.lockConditionOf(pods.lockName(), standby)
                                     .map(PodCondition::getLastTransitionTime)

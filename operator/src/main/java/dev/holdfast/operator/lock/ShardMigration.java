@@ -159,7 +159,10 @@ final class ShardMigration {
         if (used == wanted) {
             leaseExpiryWaits.remove(lock.getMetadata().getUid());
             return new LockLayout(
-                    nodes, wanted, isSharded ? checkForPodsWithOtherShardCount(wanted, pods) : Optional.empty(), longest);
+                    nodes,
+                    wanted,
+                    isSharded ? checkForPodsWithOtherShardCount(wanted, pods) : Optional.empty(),
+                    longest);
         }
         ShardResize resize = ShardResize.of(wanted, pods);
         Waiting change = new Waiting(
@@ -314,7 +317,8 @@ final class ShardMigration {
     private static String modeChangeMessage(DistributedLock lock, List<Pod> remainingPods, Duration lease) {
         return remainingPods.isEmpty()
                 ? "the lock starts in mode " + lock.getSpec().mode() + leaseExpirySuffix(lease)
-                : "no new pod starts while these pods of an earlier lock run in another mode: " + formatPodNames(remainingPods)
+                : "no new pod starts while these pods of an earlier lock run in another mode: "
+                        + formatPodNames(remainingPods)
                         + "; scale the lock's pods to zero, wait until it is Ready, and scale up";
     }
 

@@ -31,8 +31,8 @@ record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean require
             return new ShardResize(newShardCount, pods.livePods(), false);
         }
         List<Pod> unconfirmedPods = pods.livePods().stream()
-                .filter(pod ->
-                        mustConfirmShardCount(pods.lockName(), pod) && !hasConfirmedShardCount(newShardCount, pods.lockName(), pod))
+                .filter(pod -> mustConfirmShardCount(pods.lockName(), pod)
+                        && !hasConfirmedShardCount(newShardCount, pods.lockName(), pod))
                 .toList();
         return new ShardResize(newShardCount, unconfirmedPods, unconfirmedPods.isEmpty());
     }

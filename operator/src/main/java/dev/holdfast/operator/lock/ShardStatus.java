@@ -76,8 +76,9 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
                         shardNumberOf(its.getFirst()) + "-" + its.getFirst().fencingToken(),
                         pod
                                 + verb
-                                + formatShardNumbers(
-                                        its.stream().map(ShardStatus::shardNumberOf).toList())));
+                                + formatShardNumbers(its.stream()
+                                        .map(ShardStatus::shardNumberOf)
+                                        .toList())));
     }
 
     @Override

@@ -93,8 +93,9 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
                             + " and the operator waits for leaseDuration until it has expired");
         }
         List<String> keeping = holders.stream()
-                .filter(name ->
-                        pods.pod(name).filter(SuspendedCondition::wouldKeepRunningWithoutLock).isPresent())
+                .filter(name -> pods.pod(name)
+                        .filter(SuspendedCondition::wouldKeepRunningWithoutLock)
+                        .isPresent())
                 .toList();
         if (!keeping.isEmpty()) {
             return unconfirmed(

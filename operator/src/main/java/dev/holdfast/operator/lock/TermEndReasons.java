@@ -109,7 +109,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
         }
-        if (isContradictedByRedis(term) || pod.filter(pods::isClaimWithdrawnByRedisCheck).isPresent()) {
+        if (isContradictedByRedis(term)
+                || pod.filter(pods::isClaimWithdrawnByRedisCheck).isPresent()) {
             return CONTRADICTED_BY_REDIS.applyTo(term, until);
         }
         Optional<EndReason> requested = pod.flatMap(it -> reasonFromHandoverRequest(it, term));
@@ -171,7 +172,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                         it -> !parseTimeOrNow(it.getLastTransitionTime()).isAfter(until.plus(TIMESTAMP_TOLERANCE)))
                 .isPresent();
         if (cause == Cause.STOPPING && isReported) {
-            return reasonFromHandoverRequest(pod, term).orElse(new EndReason("Released", "its pod or its sidecar ended"));
+            return reasonFromHandoverRequest(pod, term)
+                    .orElse(new EndReason("Released", "its pod or its sidecar ended"));
         }
         if (LockHolders.isTerminated(pod)
                 || LockHolders.hasSidecarExitedSince(reportedSince, pod)
@@ -182,7 +184,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return new EndReason("LostQuorum", "too few Redis nodes renewed the lock");
         }
         return reasonFromHandoverRequest(pod, term)
-                .orElseGet(() -> isReported ? reasonWithoutHandoverRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
+                .orElseGet(
+                        () -> isReported ? reasonWithoutHandoverRequest(pod, term, cause, until) : NO_RELEASE_REPORTED);
     }
 
     /**

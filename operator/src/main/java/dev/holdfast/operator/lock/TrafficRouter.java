@@ -115,10 +115,13 @@ final class TrafficRouter {
      * Marks the lock's unreachable pods in Redis, and removes the marks of the others. Returns whether any reachable
      * pod stays marked because of {@link #MARK_RETENTION_AFTER_OUTAGE}.
      */
-    private synchronized boolean syncUnreachableMarks(String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {
+    private synchronized boolean syncUnreachableMarks(
+            String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {
         long now = nanoClock.getAsLong();
         if (given.isPresent() && !unreachableMarksByLockUid.containsKey(uid)) {
-            unreachableMarksByLockUid.values().removeIf(marks -> now - marks.writtenAtNanos > UNREACHABLE_MARK_TTL.toNanos());
+            unreachableMarksByLockUid
+                    .values()
+                    .removeIf(marks -> now - marks.writtenAtNanos > UNREACHABLE_MARK_TTL.toNanos());
             unreachableMarksByLockUid.put(uid, new UnreachableMarks(given.get(), Set.of(), now, now));
         }
         UnreachableMarks last = unreachableMarksByLockUid.get(uid);

@@ -21,7 +21,8 @@ public record CapacityCondition(String reason, String message) {
                 ? new CapacityCondition(REASON_SUFFICIENT, "the Redis nodes support up to " + configuredPods + " pods")
                 : new CapacityCondition(
                         "TooManyPods",
-                        "more than " + configuredPods + " pods take part in locks; raise clusterNodeSet.pods of the chart");
+                        "more than " + configuredPods
+                                + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
     /** Whether the set's status has this condition, which means that it was last reconciled as the cluster-wide node set. */

@@ -86,7 +86,8 @@ final class ClusterNodeSetApplier {
      * @param acceptedSpec the spec with all changes that the API server accepts
      * @param rejectionReasonsByField the API server's reason for each rejected field, by field name
      */
-    private record FieldValidation(Map<String, Object> acceptedSpec, SortedMap<String, String> rejectionReasonsByField) {}
+    private record FieldValidation(
+            Map<String, Object> acceptedSpec, SortedMap<String, String> rejectionReasonsByField) {}
 
     /**
      * Prepares to apply one configuration.

@@ -57,7 +57,8 @@ import org.jspecify.annotations.Nullable;
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
+        informer =
+                @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.LIST_PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 

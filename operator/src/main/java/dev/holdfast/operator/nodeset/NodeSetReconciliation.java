@@ -164,7 +164,8 @@ final class NodeSetReconciliation {
     private NodeSetStatusBuilder reconcileExternalNodes(SecretStore secrets) {
         ExternalCredentialsSecret credentialsSecret = ExternalCredentialsSecret.of(set, secrets);
         Credentials credentials = credentialsSecret.credentials();
-        Optional<LocalNodes.LocalNodeSnapshot> local = dependencies.localNodes.apply(set, credentialsSecret, secrets, context, errors);
+        Optional<LocalNodes.LocalNodeSnapshot> local =
+                dependencies.localNodes.apply(set, credentialsSecret, secrets, context, errors);
         dependencies.sharedSets.watch(set, credentials);
         InspectionResult found = dependencies.nodeClient.inspect(set, credentials);
         List<Node> nodes = credentialsSecret.explainLoginFailures(found);
@@ -176,7 +177,8 @@ final class NodeSetReconciliation {
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
-        status.rollingUpdatePlan = local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
+        status.rollingUpdatePlan =
+                local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
         status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = credentialsSecret.validationError();
         return status;
@@ -201,8 +203,10 @@ final class NodeSetReconciliation {
         errors.applyAndRecordFailure("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors()
-                .applyAndRecordFailure("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
-        errors.applyAndRecordFailure("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
+                .applyAndRecordFailure(
+                        "Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
+        errors.applyAndRecordFailure(
+                "NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
         errors.applyAndRecordFailure(
                 "PodDisruptionBudget", () -> objects.disruptionBudgets.apply(set, wanted.disruptionBudgets(), context));
         errors.applyAndRecordFailure(
@@ -224,7 +228,8 @@ final class NodeSetReconciliation {
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
         InspectionResult own = dependencies.nodeClient.inspect(set, files.credentials());
-        return new InspectionResult(tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCausesByNode());
+        return new InspectionResult(
+                tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCausesByNode());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
@@ -333,7 +338,8 @@ final class NodeSetReconciliation {
     }
 
     private String describeApplyErrors() {
-        return errors.joinedMessages(() -> AdoptionPermission.requiredFor(set, dependencies.settings.operatorNamespace()));
+        return errors.joinedMessages(
+                () -> AdoptionPermission.requiredFor(set, dependencies.settings.operatorNamespace()));
     }
 
     private void writeStatus(NodeSetStatusBuilder status) {

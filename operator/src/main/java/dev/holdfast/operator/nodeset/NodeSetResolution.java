@@ -29,7 +29,9 @@ public sealed interface NodeSetResolution {
          * Returns a copy whose summary says when a quorum is expected, if the lock is waiting for a quarantine to end.
          */
         public Ready withQuorumExpectedAt(@Nullable Instant at) {
-            return hasQuorum ? this : new Ready(nodes, false, quorumSummary + NodeSetStatusBuilder.quorumExpectedSuffix(at));
+            return hasQuorum
+                    ? this
+                    : new Ready(nodes, false, quorumSummary + NodeSetStatusBuilder.quorumExpectedSuffix(at));
         }
     }
 
@@ -77,7 +79,8 @@ public sealed interface NodeSetResolution {
         return ready(set, uid, usesRedisFunctions, votingNodeCount, Optional.empty());
     }
 
-    private static Ready ready(RedisNodeSet set, String uid, boolean usesRedisFunctions, int votingNodeCount, Optional<Sharing> sharing) {
+    private static Ready ready(
+            RedisNodeSet set, String uid, boolean usesRedisFunctions, int votingNodeCount, Optional<Sharing> sharing) {
         LockFile.Nodes nodes = new LockFile.Nodes(
                 set.getMetadata().getName(),
                 uid,

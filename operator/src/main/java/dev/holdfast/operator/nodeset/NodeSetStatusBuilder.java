@@ -80,7 +80,9 @@ final class NodeSetStatusBuilder {
     }
 
     boolean isHealthy() {
-        return areAllNodesVoting() && rollingUpdatePlan.map(ReplacementPlan::isComplete).orElse(true) && !isRotatingPassword;
+        return areAllNodesVoting()
+                && rollingUpdatePlan.map(ReplacementPlan::isComplete).orElse(true)
+                && !isRotatingPassword;
     }
 
     boolean hasQuorum() {
@@ -128,7 +130,11 @@ final class NodeSetStatusBuilder {
                                 isQuorate ? "Ready" : reason,
                                 appendSecretError(isQuorate ? votes : notReadyMessage(votes))));
         conditions
-                .set(Progress.CONDITION_TYPE, bootstrapProgress.isComplete(), bootstrapProgress.reason(), bootstrapProgress.message())
+                .set(
+                        Progress.CONDITION_TYPE,
+                        bootstrapProgress.isComplete(),
+                        bootstrapProgress.reason(),
+                        bootstrapProgress.message())
                 .set(
                         Progress.LEGACY_CONDITION_TYPE,
                         bootstrapProgress.isComplete(),
@@ -150,7 +156,8 @@ final class NodeSetStatusBuilder {
         }
         spreadCondition.ifPresent(it -> it.addTo(conditions));
         localNodeCondition.ifPresent(it -> it.addTo(conditions));
-        clusterAgreementCondition.ifPresent(it -> conditions.set("ClustersAgree", it.doClustersAgree(), it.reason(), it.message()));
+        clusterAgreementCondition.ifPresent(
+                it -> conditions.set("ClustersAgree", it.doClustersAgree(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
                 !inUseMessage.isEmpty(),

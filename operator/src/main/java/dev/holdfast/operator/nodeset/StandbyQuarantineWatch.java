@@ -60,7 +60,8 @@ final class StandbyQuarantineWatch {
         synchronized (this) {
             if (!isStopped) {
                 watchedSet = new WatchedSet(set, credentials);
-                nodeClient.watchQuarantine(set, withoutVote, uid -> Optional.of(policyDeferredUntilLeader(uid)), credentials);
+                nodeClient.watchQuarantine(
+                        set, withoutVote, uid -> Optional.of(policyDeferredUntilLeader(uid)), credentials);
             }
         }
     }

@@ -56,7 +56,8 @@ public enum ProxyVariableSource {
         if (!VALID_NAME_PATTERN.matcher(name).matches()) {
             return Optional.empty();
         }
-        String path = "/api/v1/namespaces/" + URLEncoder.encode(namespace, UTF_8) + '/' + pluralResourceName + '/' + name;
+        String path =
+                "/api/v1/namespaces/" + URLEncoder.encode(namespace, UTF_8) + '/' + pluralResourceName + '/' + name;
         return Optional.ofNullable(client.raw(path + '?' + QUERY_PARAMETER)).map(json -> {
             Map<String, String> data = this == SECRET
                     ? client.getKubernetesSerialization()

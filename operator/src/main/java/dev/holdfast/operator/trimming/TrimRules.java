@@ -87,7 +87,8 @@ final class TrimRules {
     private static final Shape CONTROLLER_OWNER_ONLY = items(1, OWNER_REFERENCE_FIELDS)
             .where((owner, _) -> owner.path("controller").asBoolean());
 
-    private static final Fields HOLDFAST_PREFIXED_FIELDS = fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
+    private static final Fields HOLDFAST_PREFIXED_FIELDS =
+            fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
 
     private static final Fields KEPT_ANNOTATIONS = HOLDFAST_PREFIXED_FIELDS
             .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
@@ -272,8 +273,8 @@ final class TrimRules {
         Fields condition = fields().with(
                         SHORT_SCALAR, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(stringPrefix(8 * KIB), "message");
-        Fields holder =
-                fields().with(OBJECT_NAME_SHAPE, "pod").with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
+        Fields holder = fields().with(OBJECT_NAME_SHAPE, "pod")
+                .with(SHORT_SCALAR, "uid", "slot", "fencingToken", "since", "cluster");
         Fields term = fields().with(OBJECT_NAME_SHAPE, "pod", "message")
                 .with(SHORT_SCALAR, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
@@ -457,7 +458,8 @@ final class TrimRules {
 
     private static Resource secretShape() {
         Shape owner = items(1, OWNER_REFERENCE_FIELDS)
-                .where((it, secret) -> Ownership.isExpectedOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
+                .where((it, secret) ->
+                        Ownership.isExpectedOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
         // Truncate an oversized lock configuration instead of dropping it. If it seemed absent, the operator could move
         // the lock to other Redis nodes while pods still use the old ones. The truncated text names no Redis nodes, so
         // the lock instead waits until its pods are gone.
@@ -521,7 +523,9 @@ final class TrimRules {
                 .with(items(8, spread), "topologySpreadConstraints");
         Fields claim = shapeAlwaysKeepingPath(SHORT_SCALAR, "spec", "resources", "requests", "storage");
         return API_STATUS_FIELDS
-                .with(shapeAlwaysKeepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"), "spec")
+                .with(
+                        shapeAlwaysKeepingPath(pod, "template", "spec").with(items(2, claim), "volumeClaimTemplates"),
+                        "spec")
                 .with(
                         fields().with(
                                         SHORT_SCALAR,
@@ -538,8 +542,9 @@ final class TrimRules {
      * size budget allows.
      */
     private static Fields shapeAlwaysKeepingPath(Shape value, String name, String... names) {
-        Shape inner =
-                names.length == 0 ? value : shapeAlwaysKeepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
+        Shape inner = names.length == 0
+                ? value
+                : shapeAlwaysKeepingPath(value, names[0], Arrays.copyOfRange(names, 1, names.length));
         return fields().with(inner, name).andOtherFields();
     }
 

@@ -30,7 +30,8 @@ final class IstioCompatibility {
     }
 
     static Optional<String> nonNativeProxyWarning(Pod pod, Container sidecar) {
-        return needsProxyToStartBeforeSidecar(pod, sidecar) && "false".equals(annotations(pod).get(NATIVE_SIDECAR_ANNOTATION))
+        return needsProxyToStartBeforeSidecar(pod, sidecar)
+                        && "false".equals(annotations(pod).get(NATIVE_SIDECAR_ANNOTATION))
                 ? Optional.of("with Istio's classic proxy, this pod never starts; remove " + NATIVE_SIDECAR_ANNOTATION
                         + ", or set " + REWRITE_PROBES_ANNOTATION + " to \"false\"")
                 : Optional.empty();

@@ -143,7 +143,8 @@ final class PodInjector {
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
             ResourceRequirements configured = isAuto
-                    ? AutoCpuRequest.withAutoRequest(pod.getSpec(), millicoresForLocks(locks), settings.sidecarResources())
+                    ? AutoCpuRequest.withAutoRequest(
+                            pod.getSpec(), millicoresForLocks(locks), settings.sidecarResources())
                     : settings.sidecarResources();
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
@@ -160,7 +161,8 @@ final class PodInjector {
         } else if (isAuto) {
             patch.addAll(AutoCpuRequest.raiseExistingRequest(pod, present.get(), millicoresForLocks(locks)));
         }
-        boolean waits = wait.isPresent() || WaitContainer.existingIndexIn(pod.getSpec()).isPresent();
+        boolean waits =
+                wait.isPresent() || WaitContainer.existingIndexIn(pod.getSpec()).isPresent();
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(locks, credentials, start));
         if (waits) {
             volumes.add(WaitContainer.startGateVolume());
@@ -180,7 +182,8 @@ final class PodInjector {
         IstioCompatibility.nativeSidecarPatch(pod, sidecar).filter(_ -> isNew).ifPresent(patch::add);
         IstioCompatibility.nonNativeProxyWarning(pod, sidecar).ifPresent(warnings::add);
         SidecarResources.shardCpuLimitWarning(
-                        sidecar, locks.stream().mapToInt(RequestedLock::shardCount).sum())
+                        sidecar,
+                        locks.stream().mapToInt(RequestedLock::shardCount).sum())
                 .ifPresent(warnings::add);
         return patch.isEmpty() ? new Skip(Skip.Reason.ALREADY_INJECTED) : new Inject(patch, warnings);
     }

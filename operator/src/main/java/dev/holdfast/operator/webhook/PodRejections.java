@@ -305,7 +305,9 @@ final class PodRejections {
      */
     static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration)
             throws PodRejectedException {
-        if (configuration.filter(secret -> isRestoredFromBackup(secret, namespace, lock)).isPresent()) {
+        if (configuration
+                .filter(secret -> isRestoredFromBackup(secret, namespace, lock))
+                .isPresent()) {
             throw new PodRejectedException(
                     Reason.RESTORED_LOCK,
                     "the Secret " + PodContract.lockObject(lock)

@@ -153,12 +153,14 @@ final class ProxyBypass {
         }
         if (source.getConfigMapRef() != null) {
             var from = source.getConfigMapRef();
-            return readProxyVariables(ProxyVariableSource.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+            return readProxyVariables(
+                    ProxyVariableSource.CONFIG_MAP, from.getName(), Boolean.TRUE.equals(from.getOptional()));
         }
         var from = source.getSecretRef();
         return from == null
                 ? Optional.empty()
-                : readProxyVariables(ProxyVariableSource.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
+                : readProxyVariables(
+                        ProxyVariableSource.SECRET, from.getName(), Boolean.TRUE.equals(from.getOptional()));
     }
 
     private Optional<String> readProxyVariables(ProxyVariableSource kind, @Nullable String name, @Nullable String key) {
@@ -167,7 +169,8 @@ final class ProxyBypass {
                 : Optional.empty();
     }
 
-    private Optional<Map<String, String>> readProxyVariables(ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
+    private Optional<Map<String, String>> readProxyVariables(
+            ProxyVariableSource kind, @Nullable String name, boolean isOptional) {
         EnvSourceKey sourceKey = new EnvSourceKey(kind, Objects.requireNonNullElse(name, ""));
         if (variablesBySource.size() >= MAX_ENV_SOURCE_READS_PER_POD && !variablesBySource.containsKey(sourceKey)) {
             return Optional.empty();

@@ -90,8 +90,8 @@ final class SidecarContainer {
      */
     static Container withJvmOptionsForElections(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)
-                .withWorkingDir(
-                        "/app/profiles/" + (elections < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
+                .withWorkingDir("/app/profiles/"
+                        + (elections < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
                 .build();
     }
 

@@ -81,8 +81,8 @@ record SidecarPorts(int apiPort, int healthPort) {
                 .orElseThrow();
     }
 
-    private static Optional<Integer> requestedPort(Optional<SidecarAnnotation> setting, Map<Integer, String> declaredPorts)
-            throws PodRejectedException {
+    private static Optional<Integer> requestedPort(
+            Optional<SidecarAnnotation> setting, Map<Integer, String> declaredPorts) throws PodRejectedException {
         if (setting.isEmpty()) {
             return Optional.empty();
         }

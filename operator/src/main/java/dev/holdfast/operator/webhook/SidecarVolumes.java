@@ -202,11 +202,16 @@ final class SidecarVolumes {
      */
     record CredentialFiles(String nodeSet, String secret, List<String> files, boolean isOptional) {
 
-        private static final List<String> USERNAME_AND_PASSWORD_FILES = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
+        private static final List<String> USERNAME_AND_PASSWORD_FILES =
+                List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
         /** The credentials of the cluster-wide node set. The CA is optional, because it exists only with TLS. */
         static final List<CredentialFiles> FOR_CLUSTER_NODE_SET = List.of(
-                new CredentialFiles(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, USERNAME_AND_PASSWORD_FILES, false),
+                new CredentialFiles(
+                        PodContract.CLUSTER_NODE_SET,
+                        PodContract.CLUSTER_CREDENTIALS,
+                        USERNAME_AND_PASSWORD_FILES,
+                        false),
                 new CredentialFiles(
                         PodContract.CLUSTER_NODE_SET,
                         PodContract.CLUSTER_CREDENTIALS,

@@ -82,7 +82,9 @@ final class StopOnLoss {
 
     /** Returns an instance if the pod has {@code holdfast.dev/on-lost: Stop}, and otherwise empty. */
     static Optional<StopOnLoss> of(Pod pod, SidecarPorts ports) {
-        return onLostValue(pod).equals(ON_LOST_STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
+        return onLostValue(pod).equals(ON_LOST_STOP)
+                ? Optional.of(new StopOnLoss(pod.getSpec(), ports))
+                : Optional.empty();
     }
 
     /**
@@ -116,7 +118,8 @@ final class StopOnLoss {
             return Optional.of("the kubelet would restart the containers without the lock; set restartPolicy: Never,"
                     + " which Jobs and single pods allow");
         }
-        if (existingSidecarIndex().isPresent() && existingStopTimeVariableIndex().isEmpty()) {
+        if (existingSidecarIndex().isPresent()
+                && existingStopTimeVariableIndex().isEmpty()) {
             return Optional.of(
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
@@ -141,7 +144,8 @@ final class StopOnLoss {
     private Optional<String> findIncompatibilityIn(Container container) {
         if (container.getLivenessProbe() != null
                 && !livenessProbe.equals(container.getLivenessProbe())
-                && !(existingStopTimeVariableIndex().isPresent() && IstioCompatibility.isRewrittenProbe(livenessProbe, container))) {
+                && !(existingStopTimeVariableIndex().isPresent()
+                        && IstioCompatibility.isRewrittenProbe(livenessProbe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
         }
@@ -173,7 +177,8 @@ final class StopOnLoss {
         }
         String otherwise = gracePeriodSeconds() > MIN_TERMINATION_GRACE_SECONDS
                 ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with "
-                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_TERMINATION_GRACE_SECONDS) + "s is enough)"
+                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_TERMINATION_GRACE_SECONDS)
+                        + "s is enough)"
                 : "";
         return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \""
                 + lock.name() + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's'
@@ -196,8 +201,8 @@ final class StopOnLoss {
     private long maxStopSeconds(long gracePeriodSeconds) {
         return MAX_PROBE_FAILURE_DETECTION_SECONDS
                 + pod.getContainers().stream()
-                        .mapToLong(
-                                container -> 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_TERMINATION_GRACE_SECONDS : 0))
+                        .mapToLong(container ->
+                                1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_TERMINATION_GRACE_SECONDS : 0))
                         .sum();
     }
 

@@ -185,7 +185,8 @@ class TrafficRouterTest {
         clock.addAndGet(again.toNanos());
         update("waits");
 
-        assertThat(marks).containsExactly(TrafficRouter.UNREACHABLE_MARK_TTL, TrafficRouter.UNREACHABLE_MARK_TTL, Duration.ZERO);
+        assertThat(marks)
+                .containsExactly(TrafficRouter.UNREACHABLE_MARK_TTL, TrafficRouter.UNREACHABLE_MARK_TTL, Duration.ZERO);
     }
 
     @Test
@@ -210,7 +211,8 @@ class TrafficRouterTest {
         inApiServer = current;
         DistributedLock lock = Serialization.unmarshal("metadata: {uid: '1'}\nspec: " + spec, DistributedLock.class);
         LockHolders pods = LockHolders.of("pay", pods(cached))
-                .withRedisCheckResults(_ -> false, namesWith(cached, ".*(silent|renews).*"), namesWith(cached, ".*renews.*"));
+                .withRedisCheckResults(
+                        _ -> false, namesWith(cached, ".*(silent|renews).*"), namesWith(cached, ".*renews.*"));
         TrafficRouter.UnreachableMarker marker = (pod, ttl) -> {
             marks.add(ttl);
             marked.remove(pod);

@@ -206,7 +206,8 @@ class InjectionOnApiServerTest {
                 .create();
 
         // Then
-        assertThat(pod.getSpec().getInitContainers().getFirst().getResources()).isNotEqualTo(SETTINGS.sidecarResources());
+        assertThat(pod.getSpec().getInitContainers().getFirst().getResources())
+                .isNotEqualTo(SETTINGS.sidecarResources());
     }
 
     /** The API server fills in the pod's requests before it calls the webhook. Results are CPU, then memory. */

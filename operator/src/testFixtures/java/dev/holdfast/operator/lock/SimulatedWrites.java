@@ -115,7 +115,8 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         }
         world.logEvent(replica + " writes the status: holders "
                 + holders.stream().map(Holder::pod).toList()
-                + degraded.map(it -> ", " + it.reason() + " " + it.affectedPods()).orElse("")
+                + degraded.map(it -> ", " + it.reason() + " " + it.affectedPods())
+                        .orElse("")
                 + (hasQuorum ? "" : ", " + NO_QUORUM));
         world.api().writeStatus(status);
         return true;

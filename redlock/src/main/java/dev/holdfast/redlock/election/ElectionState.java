@@ -228,7 +228,11 @@ class ElectionState {
 
     /** Whether a hand-over of this term may extend the validity of a worker that is still stopping, and wait for it. */
     boolean mayExtendValidityInHandOver(Term term) {
-        return term.mayExtendValidityInHandOver() && !isStopping && !isSupervised && mayCampaign() && validityExtensionGuard.test(term.lease);
+        return term.mayExtendValidityInHandOver()
+                && !isStopping
+                && !isSupervised
+                && mayCampaign()
+                && validityExtensionGuard.test(term.lease);
     }
 
     void setShardCount(int count) {
@@ -498,7 +502,10 @@ class ElectionState {
 
     private void beginHandOver(Term term, Reason reason) {
         enterPhase(new HandingOver(term));
-        term.lease.stopPromising().thenCompose(_ -> releaseAllowedFuture).thenRun(() -> driver.submit(() -> awaitWorker(term)));
+        term.lease
+                .stopPromising()
+                .thenCompose(_ -> releaseAllowedFuture)
+                .thenRun(() -> driver.submit(() -> awaitWorker(term)));
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
     }
 
@@ -652,7 +659,8 @@ class ElectionState {
         @Override
         public void onRefusal(Acquisition refusal) {
             if (refusal instanceof Acquisition.NoQuorum none) {
-                driver.submit(() -> quorumTracker.onAcquireFailedWithoutQuorum(none).ifPresent(ElectionState.this::emit));
+                driver.submit(
+                        () -> quorumTracker.onAcquireFailedWithoutQuorum(none).ifPresent(ElectionState.this::emit));
             }
         }
 

@@ -74,7 +74,9 @@ record RosterEntry(
                     Long.parseUnsignedLong(words[6], 16),
                     Long.parseUnsignedLong(words[7], 16),
                     Long.parseLong(words[8]),
-                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_ROUND_ROBIN_OFFSET,
+                    words.length > 9 && words[9].matches("\\d{1,9}")
+                            ? Integer.parseInt(words[9])
+                            : NO_ROUND_ROBIN_OFFSET,
                     words.length > 10 && words[10].equals(FAILING_FLAG)));
         } catch (IllegalArgumentException _) {
             return Optional.empty();

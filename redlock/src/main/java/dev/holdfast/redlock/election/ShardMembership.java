@@ -448,7 +448,8 @@ final class ShardMembership {
         lastRosterPollAt = now;
         String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
         MemberState written = mayHaveEntryInRedis ? ownEntry.state() : MemberState.GONE;
-        Duration entryTtl = pollInterval().multipliedBy(MEMBER_TIMEOUT_IN_POLL_INTERVALS).plusMillis(ownEntry.gracePeriodMillis());
+        Duration entryTtl =
+                pollInterval().multipliedBy(MEMBER_TIMEOUT_IN_POLL_INTERVALS).plusMillis(ownEntry.gracePeriodMillis());
         Consumer<Optional<Map<String, Long>>> onRead = read -> {
             Participation before = participation;
             onPollCompleted(executor, read, written, now);
@@ -503,7 +504,8 @@ final class ShardMembership {
 
     private boolean mayPreviousProcessValidityRemain() {
         return previousProcessEntrySeenAt != null
-                && environment.now().leastSince(previousProcessEntrySeenAt) < MILLISECONDS.toNanos(previousProcessLeaseMillis);
+                && environment.now().leastSince(previousProcessEntrySeenAt)
+                        < MILLISECONDS.toNanos(previousProcessLeaseMillis);
     }
 
     private synchronized void onPollCompleted(
@@ -580,7 +582,11 @@ final class ShardMembership {
         updateOwnEntry(executor);
         boolean shouldRebalance = now.leastSince(membersChangedAt) >= REBALANCE_DELAY.toNanos();
         executor.applyPlan(
-                ownEntry, otherMembers, shouldRebalance, now, pollInterval().toNanos() * (MEMBER_TIMEOUT_IN_POLL_INTERVALS + 2));
+                ownEntry,
+                otherMembers,
+                shouldRebalance,
+                now,
+                pollInterval().toNanos() * (MEMBER_TIMEOUT_IN_POLL_INTERVALS + 2));
         updateOwnEntry(executor);
         needsEarlyPoll |= !ownEntry.equals(listed);
     }

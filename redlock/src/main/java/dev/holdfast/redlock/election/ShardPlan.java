@@ -214,7 +214,8 @@ final class ShardPlan {
 
         void balanceQuotas() {
             for (int recipient = leastLoadedAcceptingMember();
-                    recipient != NO_MEMBER && shardQuotaByMember[mostLoadedMember()] - shardQuotaByMember[recipient] > 1;
+                    recipient != NO_MEMBER
+                            && shardQuotaByMember[mostLoadedMember()] - shardQuotaByMember[recipient] > 1;
                     recipient = leastLoadedAcceptingMember()) {
                 shardQuotaByMember[mostLoadedMember()]--;
                 shardQuotaByMember[recipient]++;
@@ -252,7 +253,8 @@ final class ShardPlan {
         private int leastLoadedAcceptingMember() {
             int emptiest = NO_MEMBER;
             for (int member = 0; member < shardQuotaByMember.length; member++) {
-                if (acceptsShardsByMember[member] && (emptiest == NO_MEMBER || shardQuotaByMember[member] < shardQuotaByMember[emptiest])) {
+                if (acceptsShardsByMember[member]
+                        && (emptiest == NO_MEMBER || shardQuotaByMember[member] < shardQuotaByMember[emptiest])) {
                     emptiest = member;
                 }
             }

@@ -142,7 +142,8 @@ public final class ClusterBoard {
             clusterNameOwnership = ClusterNameClaim.initial(ownClusterIdentity);
             reachedServerIds = List.of();
         }
-        ClusterReport report = new ClusterReport(ownClusterIdentity, set.maxLease(), reachedServerIds, notes, Duration.ZERO);
+        ClusterReport report =
+                new ClusterReport(ownClusterIdentity, set.maxLease(), reachedServerIds, notes, Duration.ZERO);
         ClusterNameClaim before = clusterNameOwnership;
         List<Optional<NodeResponse>> outcomes = NodeCalls.callEachNode(
                 set,
@@ -164,7 +165,10 @@ public final class ClusterBoard {
                 replaces);
         Name name = clusterNameOwnership.ownsName()
                 ? new Name.Own()
-                : clusterNameOwnership.rivalIdentity().<Name>map(Name.Taken::new).orElseGet(Name.Open::new);
+                : clusterNameOwnership
+                        .rivalIdentity()
+                        .<Name>map(Name.Taken::new)
+                        .orElseGet(Name.Open::new);
         return new Reading(
                 name,
                 outcomes.stream()

@@ -85,7 +85,8 @@ final class ExternalNodeProbe implements AutoCloseable {
             revokeVoteOfPreviousServer();
             boolean isRefused = sight.status() instanceof Reply.Admitted
                     && handshake
-                            .validateAdmissionMarker(AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
+                            .validateAdmissionMarker(
+                                    AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
                             .isEmpty();
             return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.noVoteReason())) : sight;
         } catch (RuntimeException e) {

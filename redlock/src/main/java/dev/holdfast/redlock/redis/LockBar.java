@@ -144,7 +144,8 @@ public final class LockBar {
         List<Outcome<NodeObservation>> outcomes = SharedNodes.callEachNode(set, resolver, (node, connection) -> {
             PauseScript script = new PauseScript(set, node, connection, lock);
             Map<Integer, SlotObservation> known = node < before.size() ? before.get(node) : Map.of();
-            NodeObservation nodeObservation = advancePauseOnNode(script, releaseSuccessorName, known, spared, mayDisplace);
+            NodeObservation nodeObservation =
+                    advancePauseOnNode(script, releaseSuccessorName, known, spared, mayDisplace);
             while (nodeObservation.pauseState.unpausedSlots().values().stream().anyMatch(UnpausedSlot::isHeld)
                     && environment.now().mostSince(began) < watchFor.toNanos()
                     && !Thread.currentThread().isInterrupted()) {
@@ -195,13 +196,15 @@ public final class LockBar {
         return new NodeObservation(nodePauseState, updated);
     }
 
-    private static Optional<String> nextScriptStep(SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
+    private static Optional<String> nextScriptStep(
+            SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
         double elapsedLeases = now.leastSince(observation.unchangedSince) / (observation.slot.leaseMillis() * 1e6);
         if (observation.slot.isReplacedByPauseMarker()) {
             return elapsedLeases >= 1 ? Optional.of(observation.slot.leaseRecord()) : Optional.empty();
         }
         return observation.slot.isHeld()
-                        && (elapsedLeases >= RENEWAL_OVERDUE_LEASE_FRACTION || mayDisplace.test(holderName(observation.slot)))
+                        && (elapsedLeases >= RENEWAL_OVERDUE_LEASE_FRACTION
+                                || mayDisplace.test(holderName(observation.slot)))
                 ? Optional.of(observation.slot.attemptId())
                 : Optional.empty();
     }

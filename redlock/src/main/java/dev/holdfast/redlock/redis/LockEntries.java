@@ -150,8 +150,8 @@ public final class LockEntries {
             List<String> some = keys.subList(from, Math.min(from + BATCH_SIZE, keys.size()));
             List<?> replies;
             if (truncateValues) {
-                some.forEach(key ->
-                        connection.bufferCommand(command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
+                some.forEach(key -> connection.bufferCommand(
+                        command(Command.GETRANGE, key, "0", Integer.toString(MAX_VALUE_BYTES))));
                 replies = connection.getMany(some.size());
             } else {
                 replies = (List<?>) connection.call(command(Command.MGET, some.toArray(String[]::new)));

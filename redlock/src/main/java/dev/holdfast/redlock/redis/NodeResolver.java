@@ -177,7 +177,8 @@ public final class NodeResolver {
             boolean isDenied = response != null
                     && response.isEmpty()
                     && name.equals(node.fallbackHost().orElse(node.host()));
-            recordLookupResult(name, response == null, isDenied ? knownAddressForHost.apply(node.host()) : Optional.empty());
+            recordLookupResult(
+                    name, response == null, isDenied ? knownAddressForHost.apply(node.host()) : Optional.empty());
         } finally {
             synchronized (this) {
                 lookupInFlightByHost.remove(name);

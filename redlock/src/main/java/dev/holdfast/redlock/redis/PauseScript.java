@@ -66,7 +66,8 @@ final class PauseScript {
      * @param isReplacedByPauseMarker whether a pause marker has replaced the lease's record
      * @param token the greatest fencing token in the slot's entry
      */
-    record UnpausedSlot(boolean isReplacedByPauseMarker, String leaseRecord, String attemptId, long leaseMillis, long token) {
+    record UnpausedSlot(
+            boolean isReplacedByPauseMarker, String leaseRecord, String attemptId, long leaseMillis, long token) {
 
         boolean isHeld() {
             return !isReplacedByPauseMarker && !attemptId.isEmpty();

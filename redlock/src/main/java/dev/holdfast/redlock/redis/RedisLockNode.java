@@ -258,7 +258,8 @@ final class RedisLockNode implements LockNode {
                         });
                     },
                     message -> serialExecutor.run(() -> handleConnectionEvent(fresh, () -> onPushMessage(message))),
-                    failure -> serialExecutor.run(() -> handleConnectionEvent(fresh, () -> disconnectOnError(failure))));
+                    failure ->
+                            serialExecutor.run(() -> handleConnectionEvent(fresh, () -> disconnectOnError(failure))));
         } catch (RuntimeException | Error e) {
             disconnectOnError(e);
             return;
@@ -512,11 +513,14 @@ final class RedisLockNode implements LockNode {
         timeouts.onResponse(call.requests.getFirst().ageStopwatch.elapsedNanos(now), now);
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
-        if (set.external() && call.hasLockRequests() && call.admissionMarker != null && answer instanceof List<?> sendAndIdentifyServer) {
+        if (set.external()
+                && call.hasLockRequests()
+                && call.admissionMarker != null
+                && answer instanceof List<?> sendAndIdentifyServer) {
             // Identify the server by the admission marker that the call carried. That is safe, because a server
             // executes lock requests only if it stores the same marker.
-            Members members =
-                    Replies.parseMembers(Replies.stringAt(sendAndIdentifyServer, 0), set.nodes().size());
+            Members members = Replies.parseMembers(
+                    Replies.stringAt(sendAndIdentifyServer, 0), set.nodes().size());
             voter = Optional.of(new Voter(nodeIndex, call.admissionMarker.generation(), members));
             answers = (List<?>) sendAndIdentifyServer.get(1);
         } else if (set.external() && call.hasLockRequests() && !(answer instanceof JedisDataException)) {
@@ -526,9 +530,10 @@ final class RedisLockNode implements LockNode {
         call.requests.forEach(pendingRequest -> requests.add(pendingRequest.request));
         // Parse the whole reply before completing any request, so that a malformed reply fails all requests of the
         // call.
-        boolean isInQuarantine = call.hasLockRequests() && call.admissionMarker != null && call.admissionMarker.isForQuarantine();
-        List<Reply> replies =
-                Replies.parseCallReply(requests, answers, isInQuarantine ? Reply.NoVote::new : this::updateAdmissionMarker);
+        boolean isInQuarantine =
+                call.hasLockRequests() && call.admissionMarker != null && call.admissionMarker.isForQuarantine();
+        List<Reply> replies = Replies.parseCallReply(
+                requests, answers, isInQuarantine ? Reply.NoVote::new : this::updateAdmissionMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
             // Start sending renewals to a quarantined node only if it is empty, with no admission marker at all. A node

@@ -40,16 +40,19 @@ final class Scripts {
 
     /** Acquires a lock as a queued waiter, or with evidence that the holder's lease has expired. */
     private static final String ACQUIRE_AFTER_WAIT = "B";
+
     private static final String RENEW = "R";
     private static final String COMMIT = "C";
 
     /** Releases a lock gracefully, without naming a successor. */
     private static final String RELEASE_IN_ORDER = "X";
+
     private static final String RELEASE = "Y";
     private static final String RELEASE_TO_SUCCESSOR = "Z";
 
     /** Releases a lock, and refuses it to all clients for a while. This implements {@code keepFor}. */
     private static final String RELEASE_AND_REFUSE = "K";
+
     private static final String READ = "O";
     private static final String READ_AND_QUEUE = "P";
     private static final String LEAVE_QUEUE = "W";

@@ -156,7 +156,8 @@ public final class SharedNodes {
                     nodes.name(), uid, nodes.nodes(), nodes.maxLease(), nodes.durable(), true, nodes.security());
             Handshake handshake = new Handshake(set, node);
             List<?> answer = handshake.sendNodeRequest(
-                    connection, NodeSetAdmin.buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
+                    connection,
+                    NodeSetAdmin.buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
             if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }

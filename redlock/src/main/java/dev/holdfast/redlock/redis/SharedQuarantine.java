@@ -194,7 +194,9 @@ public final class SharedQuarantine implements AutoCloseable {
 
         @Override
         public void send(Request request, Consumer<Reply> reply) {
-            Thread.ofVirtual().name("holdfast-admin").start(() -> reply.accept(sharedConnection.send(scripts, request)));
+            Thread.ofVirtual()
+                    .name("holdfast-admin")
+                    .start(() -> reply.accept(sharedConnection.send(scripts, request)));
         }
 
         @Override
@@ -254,7 +256,9 @@ public final class SharedQuarantine implements AutoCloseable {
                 return new Reply.Unreachable(Failures.describe(e));
             }
             try {
-                return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.decodeShortSuccess(request);
+                return answer instanceof List<?> list
+                        ? Replies.parse(request, list)
+                        : Replies.decodeShortSuccess(request);
             } catch (RuntimeException e) {
                 // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
                 // node's fault, and other sets must keep working.

@@ -32,7 +32,17 @@ class RosterEntryTest {
 
     private static RosterEntry entry(String pod, long since, long sequence, MemberState memberState) {
         return new RosterEntry(
-                pod, "m", since, sequence, 64, memberState, 1L << 63, 2, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, false);
+                pod,
+                "m",
+                since,
+                sequence,
+                64,
+                memberState,
+                1L << 63,
+                2,
+                SPARE,
+                RosterEntry.NO_ROUND_ROBIN_OFFSET,
+                false);
     }
 
     /** Other versions read this text. */
@@ -44,8 +54,8 @@ class RosterEntryTest {
     /** Released versions read the tenth word as an offset if it has only digits, and ignore all later words. */
     @Test
     void failingPodAppendsAWordAfterTheOffset() {
-        RosterEntry failing =
-                new RosterEntry("a", "m", 5, 7, 64, MemberState.FULL, 1, 0, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, true);
+        RosterEntry failing = new RosterEntry(
+                "a", "m", 5, 7, 64, MemberState.FULL, 1, 0, SPARE, RosterEntry.NO_ROUND_ROBIN_OFFSET, true);
 
         assertThat(failing.toText()).isEqualTo("a m 5 7 64 FULL 1 0 20000 -1 failing");
     }

@@ -20,7 +20,17 @@ class ShardPlanExecutorTest {
 
     private static RosterEntry member(String pod, long since, long owns) {
         return new RosterEntry(
-                pod, "node-" + pod, since, 0, SHARDS, MemberState.TAKES, owns, 0, 0, RosterEntry.NO_ROUND_ROBIN_OFFSET, false);
+                pod,
+                "node-" + pod,
+                since,
+                0,
+                SHARDS,
+                MemberState.TAKES,
+                owns,
+                0,
+                0,
+                RosterEntry.NO_ROUND_ROBIN_OFFSET,
+                false);
     }
 
     /** Among four pods, the youngest is the standby of shards 0 to 2, and levelling gives it shards 2 and 3. */

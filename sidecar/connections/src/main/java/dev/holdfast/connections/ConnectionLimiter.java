@@ -142,7 +142,9 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
                     limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
-        if (updateBufferedBytes(connection) > 0 && totalBufferedBytes > limits.maxBufferedBytes() && !isEnforcingMemoryLimit) {
+        if (updateBufferedBytes(connection) > 0
+                && totalBufferedBytes > limits.maxBufferedBytes()
+                && !isEnforcingMemoryLimit) {
             isEnforcingMemoryLimit = true;
             try {
                 enforceMemoryLimit();

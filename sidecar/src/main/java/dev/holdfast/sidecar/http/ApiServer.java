@@ -126,7 +126,9 @@ public final class ApiServer {
         this.connectionLimiter = new Connections(
                 vertx, new Connections.Limits(2 * MAX_WAITING_CALLS, maxWaitingCalls, MAX_BUFFERED_BYTES));
         this.routes = new Routes(
-                vertx, connectionLimiter, request -> hostHeaderPolicy.checkRequest(request).or(() -> requestFilter.apply(request)));
+                vertx,
+                connectionLimiter,
+                request -> hostHeaderPolicy.checkRequest(request).or(() -> requestFilter.apply(request)));
         new LeaderRoutes(locks).registerRoutes(routes);
         new ProcessRoutes(locks).registerRoutes(routes);
         this.locks = locks;

@@ -31,7 +31,8 @@ record BatchedPoll(String lock, String workerId, Set<Long> fencingTokens, boolea
     private static BatchedPoll of(RequestParams poll) {
         return new BatchedPoll(
                 poll.optionalString("lock")
-                        .orElseThrow(() -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE_BODY)),
+                        .orElseThrow(
+                                () -> new BadRequestException("a poll has no lock; send for example " + EXAMPLE_BODY)),
                 WorkerHeaders.checkId("worker", poll.optionalString("worker").orElse("")),
                 poll.optionalLong("fencingToken").map(Set::of).orElse(Set.of()),
                 poll.optionalBoolean("ended").orElse(false));

@@ -37,8 +37,8 @@ final class ClusterHolderRoutes {
     ClusterHolderRoutes(Locks locks) {
         this.locks = locks;
         locks.leaderLocksByName()
-                .forEach(
-                        (name, lock) -> holderReadersByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
+                .forEach((name, lock) ->
+                        holderReadersByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
     }
 
     void registerRoutes(Routes routes) {
@@ -79,7 +79,12 @@ final class ClusterHolderRoutes {
     private static boolean respondIfLeader(Call call, Election election, boolean isOnHealthPort) {
         Leadership leadership = election.leadership();
         if (leadership instanceof Leadership.Leading) {
-            respond(call, election, true, LockState.render(election, leadership).getJsonObject("holder"), isOnHealthPort);
+            respond(
+                    call,
+                    election,
+                    true,
+                    LockState.render(election, leadership).getJsonObject("holder"),
+                    isOnHealthPort);
             return true;
         }
         return false;
@@ -95,7 +100,8 @@ final class ClusterHolderRoutes {
                 return;
             }
             JsonObject holder = LockState.holderJson(
-                    findHolderOtherThanThisPod(election, found), election.cluster().isPresent());
+                    findHolderOtherThanThisPod(election, found),
+                    election.cluster().isPresent());
             respond(call, election, !(found instanceof Inspection.Unknown), holder, isOnHealthPort);
         });
     }
@@ -117,7 +123,11 @@ final class ClusterHolderRoutes {
     }
 
     private static void respond(
-            Call call, Election election, boolean isLockStateKnown, @Nullable JsonObject holder, boolean isOnHealthPort) {
+            Call call,
+            Election election,
+            boolean isLockStateKnown,
+            @Nullable JsonObject holder,
+            boolean isOnHealthPort) {
         boolean isHere = holder != null
                 && Optional.ofNullable(holder.getString("cluster")).equals(election.cluster());
         if (holder != null && isOnHealthPort) {

@@ -72,7 +72,10 @@ final class DaprRoutes {
                         .put("capabilities", new JsonArray())));
         call.respond(
                 200,
-                new JsonObject().put("id", podName).put("components", components).put("extended", new JsonObject()));
+                new JsonObject()
+                        .put("id", podName)
+                        .put("components", components)
+                        .put("extended", new JsonObject()));
     }
 
     private void lock(Call call, Mutex mutex, DaprBody body) {

@@ -139,7 +139,8 @@ final class IdempotencyCache {
      * @param outcome the pending or completed result of the request. It is null once the lease has ended, so that the
      *     cache does not keep the lease object in memory
      */
-    record CachedRequest(AcquireOptions acquireOptions, @Nullable CompletableFuture<Outcome> outcome) {}
+    record CachedRequest(
+            AcquireOptions acquireOptions, @Nullable CompletableFuture<Outcome> outcome) {}
 
     private record EndedRequest(AcquireOptions acquireOptions, Tick endedAt) {
 

@@ -46,8 +46,10 @@ final class LeaderRoutes {
                 .getForMonitoring(
                         "/v1/locks/:lock/status",
                         locks.withShardsOrElse(
-                                ShardRoutes::handleReadOnlyStatus, withMutexOrLeaderLock(LeaderRoutes::handleReadOnlyStatus)))
-                .getForMonitoring("/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleHasStandbyRequest))
+                                ShardRoutes::handleReadOnlyStatus,
+                                withMutexOrLeaderLock(LeaderRoutes::handleReadOnlyStatus)))
+                .getForMonitoring(
+                        "/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleHasStandbyRequest))
                 .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleIsHeldRequest))
                 .get(
                         "/v1/locks/:lock/events",
@@ -71,7 +73,8 @@ final class LeaderRoutes {
             } else if (mutex != null) {
                 states.add(LockState.render(mutex));
             } else {
-                states.add(Objects.requireNonNull(locks.shardsLocksByName().get(name)).renderWithoutValidity());
+                states.add(Objects.requireNonNull(locks.shardsLocksByName().get(name))
+                        .renderWithoutValidity());
             }
         }
         call.respond(states);
@@ -173,8 +176,8 @@ final class LeaderRoutes {
             lock.eventDispatcher().onApplicationRequest();
             lock.workers().recordRequestWithoutWorkerId(call);
         }
-        Optional<WorkerCoordinator.PollResponse> polled =
-                call.workerHeaders().map(worker -> lock.poll(worker.id(), worker.fencingTokens(), call.isSingleTermRun()));
+        Optional<WorkerCoordinator.PollResponse> polled = call.workerHeaders()
+                .map(worker -> lock.poll(worker.id(), worker.fencingTokens(), call.isSingleTermRun()));
         Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validityByTerm()))
                 .orElseGet(lock::grantValidity);
         JsonObject json = LockState.render(lock.election(), leadership);
@@ -194,7 +197,8 @@ final class LeaderRoutes {
                 "fencingToken",
                 "standDown");
         Optional<Long> token = body.optionalLong("fencingToken");
-        Optional<Duration> standDown = body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN_DURATION);
+        Optional<Duration> standDown =
+                body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN_DURATION);
         Problem conflict = new Problem(
                 409,
                 "Conflict",
@@ -203,8 +207,8 @@ final class LeaderRoutes {
                                 .orElse(""));
         LockWorkers workers = lock.workers();
         Supplier<Optional<Duration>> podStandDown = () -> workers.standDownDuration(call, standDown);
-        CompletableFuture<Boolean> leaving = token.map(
-                        fencingToken -> lock.resign(call.workerId(), fencingToken, call.wasChildProcessKilled(), podStandDown))
+        CompletableFuture<Boolean> leaving = token.map(fencingToken ->
+                        lock.resign(call.workerId(), fencingToken, call.wasChildProcessKilled(), podStandDown))
                 .orElseGet(() -> workers.mayHandOver(call, election)
                         ? election.handOver(podStandDown.get())
                         : CompletableFuture.completedFuture(false));

@@ -104,7 +104,8 @@ final class LeaseRoutes {
     }
 
     private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
-        return requestParams.optionalDuration("keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE);
+        return requestParams.optionalDuration(
+                "keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE);
     }
 
     /**
@@ -244,7 +245,8 @@ final class LeaseRoutes {
 
         @Override
         public State state(boolean willBeSent) {
-            return new State(toJson(lease, willBeSent ? lease.grantValidity() : lease.validFor()), lease.isAtRiskOfExpiry());
+            return new State(
+                    toJson(lease, willBeSent ? lease.grantValidity() : lease.validFor()), lease.isAtRiskOfExpiry());
         }
 
         @Override

@@ -203,7 +203,8 @@ final class LockWorkers implements WorkerHost {
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
     boolean mayHandOver(Call call, Election election) {
-        return call.workerHeaders().isEmpty() || call.workerId().equals(election.term().map(ActiveTerm::worker));
+        return call.workerHeaders().isEmpty()
+                || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
 
     /**

@@ -21,7 +21,10 @@ import java.util.function.Consumer;
  * @param mutexesByName the Mutex locks
  * @param shardsLocksByName the Shards locks
  */
-record Locks(Map<String, LeaderLock> leaderLocksByName, Map<String, Mutex> mutexesByName, Map<String, ShardState> shardsLocksByName) {
+record Locks(
+        Map<String, LeaderLock> leaderLocksByName,
+        Map<String, Mutex> mutexesByName,
+        Map<String, ShardState> shardsLocksByName) {
 
     /**
      * Builds the lookup tables and subscribes to the locks. Call it before the elections start, so that no events are
@@ -46,8 +49,8 @@ record Locks(Map<String, LeaderLock> leaderLocksByName, Map<String, Mutex> mutex
                             () -> settings.unhealthyReasonOfLock().apply(election.lock())));
         }
         mutexes.forEach(mutex -> locks.mutexesByName.put(mutex.lockName(), mutex));
-        sharded.forEach(shards ->
-                locks.shardsLocksByName.put(shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
+        sharded.forEach(shards -> locks.shardsLocksByName.put(
+                shards.lock(), new ShardState(shards, LockWorkers.of(context, shards, settings))));
         return locks;
     }
 

@@ -55,7 +55,10 @@ final class MutexRoutes {
     void registerRoutes(Routes routes) {
         routes.get("/v1/locks/:lock/keys/:key", locks.withMutex(MutexRoutes::handleGetKeyState))
                 .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::acquire))
-                .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquireSeveralKeys))
+                .post(
+                        "/v1/locks/:lock/acquire",
+                        Call.MAX_BATCH_BODY_BYTES,
+                        locks.withMutex(this::handleAcquireSeveralKeys))
                 .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHoldWhileStreaming));
     }
 
@@ -78,8 +81,9 @@ final class MutexRoutes {
                     .min(Comparator.comparing(MutexRoutes::timeUntilFree))
                     .orElseThrow();
             boolean isMultiCluster = mutex.cluster().isPresent();
-            JsonObject json =
-                    slotJson(shown, isMultiCluster).put("lock", mutex.lockName()).put("key", key.text());
+            JsonObject json = slotJson(shown, isMultiCluster)
+                    .put("lock", mutex.lockName())
+                    .put("key", key.text());
             if (slots.size() > 1) {
                 json.put(
                         "slots",
@@ -275,7 +279,8 @@ final class MutexRoutes {
         long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {
-            lease.trackResponseDelivery().run(); // Counts as an unread response, so that a retry can acquire the key again.
+            lease.trackResponseDelivery()
+                    .run(); // Counts as an unread response, so that a retry can acquire the key again.
             call.reject(leaseLostProblem());
             return;
         }

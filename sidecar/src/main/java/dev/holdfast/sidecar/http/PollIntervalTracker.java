@@ -23,7 +23,8 @@ final class PollIntervalTracker {
 
     void onPoll(Tick now) {
         if (lastPollAt != null) {
-            recentIntervalsNanos[(int) (recordedIntervalCount++ % recentIntervalsNanos.length)] = now.mostSince(lastPollAt);
+            recentIntervalsNanos[(int) (recordedIntervalCount++ % recentIntervalsNanos.length)] =
+                    now.mostSince(lastPollAt);
         }
         lastPollAt = now;
     }
@@ -44,7 +45,8 @@ final class PollIntervalTracker {
      */
     boolean hasTimeForAnotherWorkRound(Duration validity) {
         long notice = Math.max(
-                MIN_HAND_OVER_NOTICE_NANOS, 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
+                MIN_HAND_OVER_NOTICE_NANOS,
+                2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
         return !releasesShardsEarly && recordedIntervalCount > 0 && validity.toNanos() > notice;
     }
 }

@@ -91,7 +91,14 @@ final class ProcessRoutes {
 
     /** Returns the monotonic time from any election's clock. All elections of a sidecar share the same clock. */
     private long nowMillis() {
-        return locks.leaderLocksByName().values().iterator().next().election().now().monotonic() / 1_000_000;
+        return locks.leaderLocksByName()
+                        .values()
+                        .iterator()
+                        .next()
+                        .election()
+                        .now()
+                        .monotonic()
+                / 1_000_000;
     }
 
     /**

@@ -138,7 +138,11 @@ final class Routes {
         Call call = matching.isEmpty()
                 ? new Call(vertx, request, connectionLimiter, List.of(), List.of())
                 : new Call(
-                        vertx, request, connectionLimiter, path, matching.getFirst().segments());
+                        vertx,
+                        request,
+                        connectionLimiter,
+                        path,
+                        matching.getFirst().segments());
         Connection connection = connectionLimiter.beginCall(call);
         if (connection == null) {
             return;

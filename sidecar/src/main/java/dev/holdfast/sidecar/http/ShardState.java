@@ -136,7 +136,9 @@ final class ShardState {
     }
 
     private JsonObject render(
-            Function<Election, Leadership> leadershipOf, boolean grantsValidity, BiPredicate<Election, Long> tryFinish) {
+            Function<Election, Leadership> leadershipOf,
+            boolean grantsValidity,
+            BiPredicate<Election, Long> tryFinish) {
         List<Election> elections = shards.elections();
         if (kubernetesSelectorsByShard.size() != elections.size()) {
             kubernetesSelectorsByShard = ShardSelectors.of(elections.size());
@@ -197,7 +199,8 @@ final class ShardState {
             json.put("state", "OtherShardCount")
                     .put(
                             "message",
-                            "this pod has " + kubernetesSelectorsByShard.size() + " shards of " + shards.lock() + ", and " + other.pod()
+                            "this pod has " + kubernetesSelectorsByShard.size() + " shards of " + shards.lock()
+                                    + ", and " + other.pod()
                                     + " has " + other.shards()
                                     + "; it takes none until all pods with another number have ended");
         } else {

@@ -176,7 +176,8 @@ public final class PodConditions implements OwnPod {
     public void maintainCondition(Shards shards) {
         maintainCondition(
                 shards.lock(),
-                () -> PodCondition.of(shards, flagsOf(shards), confirmedShardCountsByLock.getOrDefault(shards.lock(), 0)));
+                () -> PodCondition.of(
+                        shards, flagsOf(shards), confirmedShardCountsByLock.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onLockChanged(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -238,7 +239,8 @@ public final class PodConditions implements OwnPod {
      * @param applicationRunningListener called on any thread after each change, and repeatedly while the application is
      *     down. Initially, the application counts as running
      */
-    public synchronized void watchApplication(BooleanSupplier holdsMutexKeys, Consumer<Boolean> applicationRunningListener) {
+    public synchronized void watchApplication(
+            BooleanSupplier holdsMutexKeys, Consumer<Boolean> applicationRunningListener) {
         this.holdsMutexKeys = holdsMutexKeys;
         this.applicationRunningListener = applicationRunningListener;
     }
@@ -522,8 +524,8 @@ public final class PodConditions implements OwnPod {
             log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
         }
         if (isDownNow && !isApplicationDown) {
-            nextResyncAtNanos =
-                    Math.min(nextResyncAtNanos, now + APPLICATION_RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
+            nextResyncAtNanos = Math.min(
+                    nextResyncAtNanos, now + APPLICATION_RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
         }
         if (isDownNow || isApplicationDown) {
             environment.after(0, () -> applicationRunningListener.accept(!isDownNow));

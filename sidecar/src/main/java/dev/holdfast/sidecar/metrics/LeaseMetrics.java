@@ -24,7 +24,9 @@ final class LeaseMetrics {
     // Histogram buckets, in seconds. There are few, because each bucket is a time series.
 
     /** Buckets for Redis latency, ranging from a round trip on one host to the longest request timeout. */
-    private static final double[] REDIS_ROUND_TRIP_SECONDS_BUCKETS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
+    private static final double[] REDIS_ROUND_TRIP_SECONDS_BUCKETS = {
+        0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
+    };
 
     private static final double[] HANDOVER_SECONDS_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
 

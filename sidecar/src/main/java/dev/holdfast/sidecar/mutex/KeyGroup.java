@@ -136,7 +136,8 @@ public final class KeyGroup implements Grant {
 
     @Override
     public Runnable trackResponseDelivery() {
-        List<Runnable> ifUnread = members.stream().map(KeyLease::trackResponseDelivery).toList();
+        List<Runnable> ifUnread =
+                members.stream().map(KeyLease::trackResponseDelivery).toList();
         return () -> ifUnread.forEach(Runnable::run);
     }
 

@@ -358,7 +358,8 @@ public final class KeyLease implements Grant {
 
     /** Continues a lease that the previous sidecar process saved, or starts its hand-over if it cannot continue. */
     void resume() {
-        possiblyDeliveredResponseCount.incrementAndGet(); // The application may have read a response of the previous process.
+        possiblyDeliveredResponseCount
+                .incrementAndGet(); // The application may have read a response of the previous process.
         Optional<EndReason> reason;
         synchronized (this) {
             isValidityGrantedUntilDeadline = caller.kind() == Caller.Kind.OWNER;
@@ -375,7 +376,8 @@ public final class KeyLease implements Grant {
     private synchronized void handOverUnlessCallerReturns() {
         if (!isAcknowledgedByCaller && endReason == null) {
             environment.after(leaseDuration.toNanos(), () -> {
-                if (possiblyDeliveredResponseCount.get() > 1) { // The request was retried, but that response may go unread too.
+                if (possiblyDeliveredResponseCount.get()
+                        > 1) { // The request was retried, but that response may go unread too.
                     handOverUnlessCallerReturns();
                 } else if (!isAcknowledgedByCaller()) {
                     whenReleasedUnacknowledged.complete(null);
@@ -488,7 +490,8 @@ public final class KeyLease implements Grant {
     synchronized void scheduleRenewalDeadline() {
         if (!options.autoRenew() && endReason == null) {
             cancel(renewalDeadlineTimer);
-            renewalDeadlineTimer = environment.after(Math.max(1, timeUntilRenewalDeadline().toNanos()), this::onRenewalDeadline);
+            renewalDeadlineTimer =
+                    environment.after(Math.max(1, timeUntilRenewalDeadline().toNanos()), this::onRenewalDeadline);
         }
     }
 

@@ -99,7 +99,9 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     /** All current grants: each key that was acquired alone, and each group of keys. */
     public List<Grant> grants() {
         return Stream.<Grant>concat(
-                        heldLeasesById.values().stream().filter(key -> key.group().isEmpty()), groupsById.values().stream())
+                        heldLeasesById.values().stream()
+                                .filter(key -> key.group().isEmpty()),
+                        groupsById.values().stream())
                 .toList();
     }
 

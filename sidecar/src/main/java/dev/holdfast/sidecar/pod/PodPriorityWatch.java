@@ -76,7 +76,11 @@ final class PodPriorityWatch implements PodWatch {
      *
      * @param yieldLocksToHigherPriorityPods hands over each lock for which a candidate with a higher priority is waiting
      */
-    PodPriorityWatch(Environment environment, OwnPod pod, Consumer<Standing> onPriorityChanged, Runnable yieldLocksToHigherPriorityPods) {
+    PodPriorityWatch(
+            Environment environment,
+            OwnPod pod,
+            Consumer<Standing> onPriorityChanged,
+            Runnable yieldLocksToHigherPriorityPods) {
         this.environment = environment;
         this.pod = pod;
         this.onPriorityChanged = onPriorityChanged;
@@ -113,7 +117,8 @@ final class PodPriorityWatch implements PodWatch {
         heldLockCount += isHeld ? 1 : -1;
         if (isHeld && heldLockCount == 1) {
             checkCountSinceLockAcquired = 0;
-            checkWhileHoldingTimer = environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
+            checkWhileHoldingTimer =
+                    environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
         } else if (heldLockCount == 0) {
             checkWhileHoldingTimer.cancel();
         }
@@ -177,7 +182,8 @@ final class PodPriorityWatch implements PodWatch {
             return;
         }
         checkWhileHoldingTimer.cancel();
-        checkWhileHoldingTimer = environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
+        checkWhileHoldingTimer =
+                environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
         checkCountSinceLockAcquired++;
         checkCountSinceLastRequest = hasRequestSinceLastCheck ? 0 : checkCountSinceLastRequest + 1;
         hasRequestSinceLastCheck = false;
@@ -194,7 +200,10 @@ final class PodPriorityWatch implements PodWatch {
      */
     private void yieldLocksIfNotWorking() {
         boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
-                && CHECK_INTERVAL_WHILE_HOLDING.multipliedBy(checkCountSinceLockAcquired).compareTo(ContainersPhase.MIN_UPTIME) >= 0;
+                && CHECK_INTERVAL_WHILE_HOLDING
+                                .multipliedBy(checkCountSinceLockAcquired)
+                                .compareTo(ContainersPhase.MIN_UPTIME)
+                        >= 0;
         if (heldLockCount > 0
                 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
             yieldLocksToHigherPriorityPods.run();

@@ -136,7 +136,9 @@ public final class PodTerminationWatch {
         haveContainersFinished = view.containersPhase() == ContainersPhase.FINISHED;
         initialSidecarImage = initialSidecarImage == null ? view.sidecarImage() : initialSidecarImage;
         hasSidecarImageChanged = !view.sidecarImage().equals(initialSidecarImage);
-        isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating && hasSidecarImageChanged && view.canSidecarImageResumeLeases();
+        isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating
+                && hasSidecarImageChanged
+                && view.canSidecarImageResumeLeases();
         Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
                 grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN : MAX_KILL_DELAY);

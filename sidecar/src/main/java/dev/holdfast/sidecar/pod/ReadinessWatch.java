@@ -38,7 +38,10 @@ public final class ReadinessWatch {
      * @param wouldReadinessRaisePriority whether becoming ready would raise the pod's priority for any lock
      */
     public ReadinessWatch(
-            Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier wouldReadinessRaisePriority) {
+            Environment environment,
+            OwnPod pod,
+            Consumer<Boolean> onReadiness,
+            BooleanSupplier wouldReadinessRaisePriority) {
         this.environment = environment;
         this.pod = pod;
         this.onReadiness = onReadiness;

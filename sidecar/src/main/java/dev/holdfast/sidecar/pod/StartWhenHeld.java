@@ -26,7 +26,8 @@ import java.util.function.Supplier;
  * @param wasApplicationStartBlockedAtSidecarLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
  *     container
  */
-record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationStartBlockedAtSidecarLaunch) implements StartPolicy {
+record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationStartBlockedAtSidecarLaunch)
+        implements StartPolicy {
 
     @Override
     public PodWatch startPodWatch(

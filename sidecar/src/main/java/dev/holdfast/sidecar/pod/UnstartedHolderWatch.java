@@ -183,7 +183,8 @@ final class UnstartedHolderWatch implements PodWatch {
         podReadTimer.cancel();
         wasApplicationContainerCreated |= view.hasCreatedContainer();
         if (restartCountWhenRestartRequested.isPresent()
-                && (wasApplicationContainerCreated || view.sidecarRestartCount() > restartCountWhenRestartRequested.getAsInt())) {
+                && (wasApplicationContainerCreated
+                        || view.sidecarRestartCount() > restartCountWhenRestartRequested.getAsInt())) {
             finishRestartRequest(view.creationGate());
         } else if (wasApplicationContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
@@ -191,11 +192,13 @@ final class UnstartedHolderWatch implements PodWatch {
                 isFailingLivenessProbe = false;
                 environment.after(RESTART_REQUEST_TIMEOUT.toNanos(), () -> hasRequestedRestart = false);
             }
-        } else if (restartCountWhenRestartRequested.isEmpty() && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
+        } else if (restartCountWhenRestartRequested.isEmpty()
+                && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
             requestRestartIfStuck(view);
         }
         if (view.creationGate() == ContainerCreationGate.BLOCKED
-                && (wasApplicationContainerCreated || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
+                && (wasApplicationContainerCreated
+                        || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
             pod.setStartAllowed(true);
         }
         if (!wasApplicationContainerCreated && (restartCountWhenRestartRequested.isPresent() || locks.isAnyHeld())) {
@@ -211,7 +214,8 @@ final class UnstartedHolderWatch implements PodWatch {
     private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
         restartCountWhenRestartRequested = OptionalInt.empty();
         boolean isStopped = containerCreationGate == ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
-                || (containerCreationGate == ContainerCreationGate.BLOCKED && wasApplicationStartBlockedAtSidecarLaunch);
+                || (containerCreationGate == ContainerCreationGate.BLOCKED
+                        && wasApplicationStartBlockedAtSidecarLaunch);
         if (!restartMarkerFile.toFile().delete() || wasApplicationContainerCreated || !isStopped) {
             isFailingStartupProbe = false;
         } else {
@@ -243,7 +247,8 @@ final class UnstartedHolderWatch implements PodWatch {
     private synchronized void requestRestart(PodView view) {
         try {
             Files.writeString(restartMarkerFile, Integer.toString(view.sidecarRestartCount()));
-            if (!wasApplicationContainerCreated && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
+            if (!wasApplicationContainerCreated
+                    && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
                 pod.setStartAllowed(false);
             }
             hasRequestedRestart |= !wasApplicationContainerCreated;

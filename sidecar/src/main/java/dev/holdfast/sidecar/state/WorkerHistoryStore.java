@@ -54,7 +54,8 @@ public final class WorkerHistoryStore {
 
     /** Sets a lock's worker history, and saves the file in the background if it has changed. Never blocks. */
     public void put(String lock, History updated) {
-        History before = updated == History.NONE ? workerHistoryByLock.remove(lock) : workerHistoryByLock.put(lock, updated);
+        History before =
+                updated == History.NONE ? workerHistoryByLock.remove(lock) : workerHistoryByLock.put(lock, updated);
         if (updated != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
             file.ifPresent(path -> Thread.ofVirtual().name("save-workers").start(() -> write(path)));
         }
@@ -67,7 +68,8 @@ public final class WorkerHistoryStore {
             lines.stream()
                     .filter(line -> !line.endsWith(RUN_ONCE_LINE_SUFFIX))
                     .forEach(lock -> workerHistoryByLock.put(lock, History.LONG_RUNNING));
-            workerHistoryByLock.replaceAll((lock, history) -> lines.contains(lock + RUN_ONCE_LINE_SUFFIX) ? History.ONE_SHOT_ONLY : history);
+            workerHistoryByLock.replaceAll(
+                    (lock, history) -> lines.contains(lock + RUN_ONCE_LINE_SUFFIX) ? History.ONE_SHOT_ONLY : history);
         } catch (IOException e) {
             log.warn("cannot read which locks have had workers: {}", e.toString());
         }
@@ -77,8 +79,8 @@ public final class WorkerHistoryStore {
     private synchronized void write(Path path) {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();
-        workerHistoryByLock.forEach((lock, history) ->
-                text.append(lock + '\n' + (history == History.ONE_SHOT_ONLY ? lock + RUN_ONCE_LINE_SUFFIX + '\n' : "")));
+        workerHistoryByLock.forEach((lock, history) -> text.append(
+                lock + '\n' + (history == History.ONE_SHOT_ONLY ? lock + RUN_ONCE_LINE_SUFFIX + '\n' : "")));
         try {
             Files.writeString(path, text, CREATE, TRUNCATE_EXISTING, NOFOLLOW_LINKS);
         } catch (IOException e) {

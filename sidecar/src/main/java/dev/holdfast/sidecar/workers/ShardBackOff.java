@@ -40,7 +40,8 @@ final class ShardBackOff {
     private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A client that stops gracefully announces its stop within this time after releasing its first shard. */
-    private static final long MAX_STOP_NOTIFICATION_DELAY_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long MAX_STOP_NOTIFICATION_DELAY_NANOS =
+            Duration.ofSeconds(2).toNanos();
 
     private final WorkerHost host;
     private final ExponentialBackoff crashLoopBackoff = new ExponentialBackoff();
@@ -142,10 +143,10 @@ final class ShardBackOff {
         for (int shard : List.copyOf(lastFailureByShard.keySet())) {
             lastFailureByShard.computeIfPresent(
                     shard,
-                    (_, last) ->
-                            last.workerId.equals(worker) && host.now() - last.failedAtNanos < MAX_STOP_NOTIFICATION_DELAY_NANOS
-                                    ? previousFailureByShard.remove(shard)
-                                    : last);
+                    (_, last) -> last.workerId.equals(worker)
+                                    && host.now() - last.failedAtNanos < MAX_STOP_NOTIFICATION_DELAY_NANOS
+                            ? previousFailureByShard.remove(shard)
+                            : last);
         }
     }
 
@@ -170,7 +171,8 @@ final class ShardBackOff {
         }
         long lastFailure = reportAsFailingUntilNanos - MIN_BACKOFF_NANOS;
         boolean isOutage = now < reportAsFailingUntilNanos
-                && !host.hasOtherHealthyPodInShardRoster(Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_MEMBERSHIP_NANOS));
+                && !host.hasOtherHealthyPodInShardRoster(
+                        Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_MEMBERSHIP_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
                 || !host.hasOtherPodInShardRoster(
                         repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));

@@ -75,7 +75,8 @@ public class WorkerCoordinator {
             Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
-    private static final long MIN_UPTIME_FOR_CLEAN_EXIT_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MIN_UPTIME_FOR_CLEAN_EXIT_NANOS =
+            Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
     private final WorkerHost host;
@@ -229,7 +230,9 @@ public class WorkerCoordinator {
             }
         }
         worker.responsiveUntilNanos = host.now() + pollAfter + WORKER_RESPONSE_GRACE_PERIOD_NANOS;
-        workerHistory = pollRequest.runsOnce() && workerHistory != History.LONG_RUNNING ? History.ONE_SHOT_ONLY : History.LONG_RUNNING;
+        workerHistory = pollRequest.runsOnce() && workerHistory != History.LONG_RUNNING
+                ? History.ONE_SHOT_ONLY
+                : History.LONG_RUNNING;
         update();
         return new PollResponse(validity, Duration.ofNanos(pollAfter));
     }
@@ -292,7 +295,8 @@ public class WorkerCoordinator {
 
     /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
     Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
-        boolean isStopping = assignment.originalHandOverDeadlineNanos != NEVER && isListedInPoll(assignment, pollRequest);
+        boolean isStopping =
+                assignment.originalHandOverDeadlineNanos != NEVER && isListedInPoll(assignment, pollRequest);
         Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
         if (validFor.isPositive()) {
             assignment.assignedAtNanos =
@@ -371,7 +375,8 @@ public class WorkerCoordinator {
     boolean haveAllOneShotWorkersExited() {
         return workerHistory == History.ONE_SHOT_ONLY
                 && workersById.isEmpty()
-                && assignmentByTerm.keySet().stream().allMatch(term -> term.worker().isEmpty());
+                && assignmentByTerm.keySet().stream()
+                        .allMatch(term -> term.worker().isEmpty());
     }
 
     /**
@@ -510,11 +515,14 @@ public class WorkerCoordinator {
         return policy.detectsCrashLoops()
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
-                && (cause != DisconnectCause.BY_GRACEFUL_EXIT || host.now() - assignment.assignedAtNanos < MIN_UPTIME_FOR_CLEAN_EXIT_NANOS);
+                && (cause != DisconnectCause.BY_GRACEFUL_EXIT
+                        || host.now() - assignment.assignedAtNanos < MIN_UPTIME_FOR_CLEAN_EXIT_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {
-        return assignmentByTerm.values().stream().filter(each -> each.belongsTo(id)).toList();
+        return assignmentByTerm.values().stream()
+                .filter(each -> each.belongsTo(id))
+                .toList();
     }
 
     /**
@@ -555,7 +563,11 @@ public class WorkerCoordinator {
         }
         Status status = computeStatus(hasNoAvailableWorker);
         reportIfChanged(new WorkerReport(
-                status, workerHistory, now < crashLoopDetector.crashLoopEndNanos(), hasSupervisedProgramFailedToStart, currentLockDemand(status)));
+                status,
+                workerHistory,
+                now < crashLoopDetector.crashLoopEndNanos(),
+                hasSupervisedProgramFailedToStart,
+                currentLockDemand(status)));
     }
 
     private Status computeStatus(boolean hasNoAvailableWorker) {
@@ -563,7 +575,9 @@ public class WorkerCoordinator {
             return Status.NO_WORKER_HISTORY;
         }
         boolean isLookingForStandby = policy.isLookingForStandby(assignmentByTerm.values());
-        return !hasNoAvailableWorker ? Status.WORKER_AVAILABLE : isLookingForStandby ? Status.WORKERS_GONE_SEEKING_STANDBY : Status.WORKERS_GONE;
+        return !hasNoAvailableWorker
+                ? Status.WORKER_AVAILABLE
+                : isLookingForStandby ? Status.WORKERS_GONE_SEEKING_STANDBY : Status.WORKERS_GONE;
     }
 
     /** Adds and removes assignments to match the terms that the pod holds, and applies their timeouts. */
@@ -651,7 +665,8 @@ public class WorkerCoordinator {
     boolean hasNoAvailableWorker() {
         return workerHistory != History.NONE
                 && assignmentByTerm.values().stream().noneMatch(TermAssignment::hasWorker)
-                && !anyResponsiveWorkerMatches(each -> each.wantsNewTerm || policy.treatsWorkerWantingNoTermAsAvailable());
+                && !anyResponsiveWorkerMatches(
+                        each -> each.wantsNewTerm || policy.treatsWorkerWantingNoTermAsAvailable());
     }
 
     private boolean anyResponsiveWorkerMatches(Predicate<Worker> test) {

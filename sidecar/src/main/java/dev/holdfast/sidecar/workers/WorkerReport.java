@@ -7,10 +7,15 @@ package dev.holdfast.sidecar.workers;
  * @param hasSupervisedProgramFailedToStart whether the program under holdfast-run failed at its last start
  */
 public record WorkerReport(
-        Status status, History history, boolean isCrashLooping, boolean hasSupervisedProgramFailedToStart, Demand demand) {
+        Status status,
+        History history,
+        boolean isCrashLooping,
+        boolean hasSupervisedProgramFailedToStart,
+        Demand demand) {
 
     /** The state of a new pod. {@link WorkerCoordinator} starts from this state, and reports only changes. */
-    public static final WorkerReport INITIAL = new WorkerReport(Status.NO_WORKER_HISTORY, History.NONE, false, false, Demand.NONE);
+    public static final WorkerReport INITIAL =
+            new WorkerReport(Status.NO_WORKER_HISTORY, History.NONE, false, false, Demand.NONE);
 
     /** How persistently the application requests a Leader lock, with or without workers. */
     public enum Demand {

@@ -108,7 +108,9 @@ class SeveralHoldersTest {
         JsonObject second = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
         JsonObject above = first.getInteger("slot") == 1 ? first : second;
         var waiting = mutex.acquire(
-                new Key("crane"), new AcquireOptions(ApiFixture.LEASE, Duration.ofSeconds(20), true), Caller.LEASE_ID_ONLY);
+                new Key("crane"),
+                new AcquireOptions(ApiFixture.LEASE, Duration.ofSeconds(20), true),
+                Caller.LEASE_ID_ONLY);
 
         mutex.applySettings(two.withHolders(1));
         pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));

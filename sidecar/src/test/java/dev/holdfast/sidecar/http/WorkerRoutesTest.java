@@ -308,7 +308,8 @@ class WorkerRoutesTest {
 
             await().until(() -> pod.statuses.contains(Status.WORKERS_GONE));
 
-            assertThat(pod.statuses).containsExactly(Status.WORKER_AVAILABLE, Status.WORKERS_GONE_SEEKING_STANDBY, Status.WORKERS_GONE);
+            assertThat(pod.statuses)
+                    .containsExactly(Status.WORKER_AVAILABLE, Status.WORKERS_GONE_SEEKING_STANDBY, Status.WORKERS_GONE);
             assertThat(pod.withoutId("").getLong("fencingToken")).isEqualTo(token);
             assertThat(pod.worker("b").lead()).isGreaterThan(token);
         }

@@ -48,7 +48,8 @@ class ApplicationStateTest {
         JsonObject pod = pod(RUNNING);
         pod.getJsonObject("metadata").put("deletionTimestamp", deletion);
 
-        assertThat(ApplicationState.of(pod, Optional.of(date)).hasStoppedForGood()).isEqualTo(hasEnded);
+        assertThat(ApplicationState.of(pod, Optional.of(date)).hasStoppedForGood())
+                .isEqualTo(hasEnded);
     }
 
     @Test

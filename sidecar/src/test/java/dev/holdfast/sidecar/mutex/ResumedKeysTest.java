@@ -122,7 +122,8 @@ class ResumedKeysTest {
     @Test
     void keyInARemovedSlotStillNamesItsSlot() {
         mutex.applySettings(Lock.named("orders", LEASE).withHolders(2));
-        KeyLease above = Stream.of(acquire("crane", AUTO, Caller.LEASE_ID_ONLY), acquire("crane", AUTO, Caller.LEASE_ID_ONLY))
+        KeyLease above = Stream.of(
+                        acquire("crane", AUTO, Caller.LEASE_ID_ONLY), acquire("crane", AUTO, Caller.LEASE_ID_ONLY))
                 .filter(lease -> lease.slot().equals(Optional.of(1)))
                 .findAny()
                 .orElseThrow();

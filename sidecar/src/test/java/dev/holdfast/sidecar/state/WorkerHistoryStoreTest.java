@@ -36,7 +36,8 @@ class WorkerHistoryStoreTest {
 
         await().untilAsserted(() -> {
             assertThat(file).hasContent("payments\nreports\nreports once\n");
-            assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("payments", History.LONG_RUNNING, "reports", History.ONE_SHOT_ONLY));
+            assertThat(start().workerHistoryByLock())
+                    .isEqualTo(Map.of("payments", History.LONG_RUNNING, "reports", History.ONE_SHOT_ONLY));
         });
     }
 
@@ -44,7 +45,8 @@ class WorkerHistoryStoreTest {
     void fileOfAReleasedSidecarOpens() throws IOException {
         Files.copy(Path.of("../compatibility/eaf571bc/saved-leases/workers"), file);
 
-        assertThat(start().workerHistoryByLock()).isEqualTo(Map.of("reports", History.LONG_RUNNING, "workers", History.LONG_RUNNING));
+        assertThat(start().workerHistoryByLock())
+                .isEqualTo(Map.of("reports", History.LONG_RUNNING, "workers", History.LONG_RUNNING));
     }
 
     @Test
@@ -52,7 +54,13 @@ class WorkerHistoryStoreTest {
         Files.copy(Path.of("../compatibility/bfff8980/saved-leases/workers"), file);
 
         assertThat(start().workerHistoryByLock())
-                .isEqualTo(Map.of("payments", History.LONG_RUNNING, "reports", History.LONG_RUNNING, "setup", History.ONE_SHOT_ONLY));
+                .isEqualTo(Map.of(
+                        "payments",
+                        History.LONG_RUNNING,
+                        "reports",
+                        History.LONG_RUNNING,
+                        "setup",
+                        History.ONE_SHOT_ONLY));
     }
 
     @Test

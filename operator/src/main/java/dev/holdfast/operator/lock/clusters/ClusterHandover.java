@@ -58,10 +58,13 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
             return Optional.empty();
         }
         String requestText = text.substring(
-                0, text.offsetByCodePoints(0, Math.min(text.codePointCount(0, text.length()), MAX_ANNOTATION_VALUE_CHARS)));
+                0,
+                text.offsetByCodePoints(
+                        0, Math.min(text.codePointCount(0, text.length()), MAX_ANNOTATION_VALUE_CHARS)));
         Optional<ClusterHandover> before =
                 fromStatus(lock).filter(it -> it.request.request().equals(requestText));
-        if (before.filter(it -> it.hasSucceeded() || it.reason.equals(REASON_FAILED)).isPresent()) {
+        if (before.filter(it -> it.hasSucceeded() || it.reason.equals(REASON_FAILED))
+                .isPresent()) {
             return before;
         }
         if (!isShared || lock.getSpec().mode() != Mode.Leader) {
@@ -153,8 +156,8 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
             return sharedLock.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));
         }
         Stream<MoveRequest> others = sharedLock.sharing().others().stream()
-                .map(cluster ->
-                        ClusterLockReport.parse(sharedLock.lockNotesByOtherCluster().getOrDefault(cluster, "")))
+                .map(cluster -> ClusterLockReport.parse(
+                        sharedLock.lockNotesByOtherCluster().getOrDefault(cluster, "")))
                 .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet
                         ? onSharedSet.handoverRequest().stream()
                         : Stream.empty());

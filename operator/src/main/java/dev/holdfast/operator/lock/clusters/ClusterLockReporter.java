@@ -34,7 +34,8 @@ public record ClusterLockReporter(
 
     @Override
     public Set<String> lockNamesOn(RedisNodeSet set) {
-        return locksInNamespace.apply(set.getMetadata().getNamespace())
+        return locksInNamespace
+                .apply(set.getMetadata().getNamespace())
                 .filter(lock ->
                         set.getMetadata().getName().equals(lock.getSpec().nodeSet()))
                 .map(lock -> lock.getMetadata().getName())
@@ -45,7 +46,8 @@ public record ClusterLockReporter(
     public Map<String, String> notesToPublish(RedisNodeSet set) {
         String name = set.getMetadata().getName();
         Map<String, List<Pod>> podsByLock = new HashMap<>();
-        podsInNamespace.apply(set.getMetadata().getNamespace())
+        podsInNamespace
+                .apply(set.getMetadata().getNamespace())
                 .forEach(pod -> LockHolders.locksOf(pod).stream()
                         // Skip invalid lock names, because users can write arbitrary text into the annotation.
                         .filter(lock -> lock.matches("[-a-z0-9]{1,63}"))

@@ -56,7 +56,8 @@ public record CrossClusterStatus(
     }
 
     public void addTo(Conditions conditions) {
-        standbyReadyCondition.ifPresent(it -> conditions.set(StandbyReadyCondition.TYPE, it.isReady(), it.reason(), it.message()));
+        standbyReadyCondition.ifPresent(
+                it -> conditions.set(StandbyReadyCondition.TYPE, it.isReady(), it.reason(), it.message()));
         handover.ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.hasSucceeded(), it.reason(), it.message()));
     }
 

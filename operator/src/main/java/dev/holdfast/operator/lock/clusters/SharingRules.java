@@ -70,7 +70,8 @@ public final class SharingRules {
         return shared.stream()
                 .filter(_ -> !isSettled)
                 .filter(set -> hasNoExplicitNodeSet(lock)
-                        || otherClusterReports.apply(set)
+                        || otherClusterReports
+                                .apply(set)
                                 .map(ClusterLockReport::parse)
                                 .anyMatch(ClusterLockReport.OnSharedSet.class::isInstance))
                 .map(set -> set.getMetadata().getName())

@@ -164,7 +164,8 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     }
 
     private void onCordonChanged(String kubernetesNode) {
-        cordonStateByNodeName.values()
+        cordonStateByNodeName
+                .values()
                 .removeIf(cordonState ->
                         !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
         refreshCordonState(kubernetesNode);

@@ -100,12 +100,14 @@ public final class HandoverRequester {
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
                 .filter(cordonState -> !cordonState.isCordoned()
-                        || liveReads.readKubernetesNode(pod.getSpec().getNodeName())
+                        || liveReads
+                                .readKubernetesNode(pod.getSpec().getNodeName())
                                 .filter(node ->
                                         Boolean.TRUE.equals(node.getSpec().getUnschedulable()))
                                 .isPresent())
                 .orElse(CordonState.NONE);
-        return liveReads.readLock(lock)
+        return liveReads
+                .readLock(lock)
                 .map(current -> plan(
                         current,
                         withoutLostStandbys(liveReads.readPods(cached.pods())),
@@ -139,7 +141,9 @@ public final class HandoverRequester {
     }
 
     private static boolean isAlreadyRequested(Succession succession, PlannedHandover plannedHandover) {
-        return succession.pendingRequest(plannedHandover.heldLease()).equals(Optional.of(plannedHandover.resignRequest()));
+        return succession
+                .pendingRequest(plannedHandover.heldLease())
+                .equals(Optional.of(plannedHandover.resignRequest()));
     }
 
     /** The delay after which the plan must be recomputed even if no pod changes. */
@@ -154,7 +158,8 @@ public final class HandoverRequester {
                 .map(_ -> succession.now().plus(RolloutHolderEvictor.POLL_INTERVAL));
         return Stream.concat(
                         proven,
-                        Stream.of(succession.nextHandoverDueTime(), message, eviction).flatMap(Optional::stream))
+                        Stream.of(succession.nextHandoverDueTime(), message, eviction)
+                                .flatMap(Optional::stream))
                 .filter(succession.now()::isBefore)
                 .min(Comparator.naturalOrder())
                 .map(time -> Duration.between(succession.now(), time));
@@ -214,7 +219,8 @@ public final class HandoverRequester {
         }
         for (RankedPod pod : succession.rankedPods()) {
             Nomination.of(pods.lockName(), pod.pod())
-                    .filter(nomination -> !nomination.isFailureReported() && hasNominationFailed(pod.pod(), nomination, pods))
+                    .filter(nomination ->
+                            !nomination.isFailureReported() && hasNominationFailed(pod.pod(), nomination, pods))
                     .ifPresent(nomination -> {
                         events.warning(
                                 lock,

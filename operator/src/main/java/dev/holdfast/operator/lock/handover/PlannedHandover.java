@@ -47,7 +47,8 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
     List<AnnotationPatch> patches(String lock, Instant now) {
         List<AnnotationPatch> patches = new ArrayList<>();
         failedPod.map(RankedPod::pod).ifPresent(pod -> {
-            PodFailure failure = PodFailure.next(PodFailure.of(lock, pod), heldLease.token(), now, successor.isCordoned());
+            PodFailure failure =
+                    PodFailure.next(PodFailure.of(lock, pod), heldLease.token(), now, successor.isCordoned());
             patches.add(new AnnotationPatch(pod, Map.of(PodFailure.annotationName(lock), failure.annotationValue())));
         });
         if (HandoverPolicy.of(cause).backsOffFailedSuccessors() && !successor.isHolderOf(heldLease)) {

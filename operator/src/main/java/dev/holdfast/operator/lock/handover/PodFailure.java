@@ -42,7 +42,9 @@ record PodFailure(long token, int failureCount, Instant failedAt, boolean wasRep
      * its request.
      */
     static PodFailure next(Optional<PodFailure> last, long token, Instant now, boolean wasReplacedByCordonedPod) {
-        int failureCount = last.map(it -> it.token == token ? it.failureCount : Math.min(it.failureCount + 1, Nomination.MAX_ATTEMPT_COUNT))
+        int failureCount = last.map(it -> it.token == token
+                        ? it.failureCount
+                        : Math.min(it.failureCount + 1, Nomination.MAX_ATTEMPT_COUNT))
                 .orElse(1);
         return new PodFailure(token, failureCount, now, wasReplacedByCordonedPod);
     }
@@ -54,6 +56,7 @@ record PodFailure(long token, int failureCount, Instant failedAt, boolean wasRep
 
     /** Serializes this failure as the value of the pod's annotation. */
     String annotationValue() {
-        return token + " " + failureCount + ' ' + failedAt.getEpochSecond() + (wasReplacedByCordonedPod ? " cordon" : "");
+        return token + " " + failureCount + ' ' + failedAt.getEpochSecond()
+                + (wasReplacedByCordonedPod ? " cordon" : "");
     }
 }

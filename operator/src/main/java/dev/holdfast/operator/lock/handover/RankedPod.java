@@ -21,7 +21,12 @@ import java.util.stream.Stream;
  * @param wouldYieldLock whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
 record RankedPod(
-        Pod pod, CordonState cordon, boolean hasOutdatedRevision, String workloadUid, int preferenceRank, boolean wouldYieldLock) {
+        Pod pod,
+        CordonState cordon,
+        boolean hasOutdatedRevision,
+        String workloadUid,
+        int preferenceRank,
+        boolean wouldYieldLock) {
 
     /**
      * Orders pods as successors, the best first: uncordoned, then of the newest revision, then by their rank in {@code

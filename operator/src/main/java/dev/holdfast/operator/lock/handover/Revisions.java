@@ -54,7 +54,8 @@ record Revisions(Map<String, PodRevision> revisionsByPodName, boolean wereOwners
             controllerReference(pod)
                     .flatMap(reference -> owners.computeIfAbsent(reference, _ -> readOwner(client, reference, pod)))
                     .flatMap(owner -> revision(pod, owner))
-                    .ifPresent(revision -> revisionsByPodName.put(pod.getMetadata().getName(), revision));
+                    .ifPresent(
+                            revision -> revisionsByPodName.put(pod.getMetadata().getName(), revision));
         }
         return new Revisions(revisionsByPodName, true);
     }

@@ -46,7 +46,8 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
             evictionTimers.remove(key); // Called for its side effect: it discards the idle timers of old terms.
         }
         Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), MIN_WAIT_BEFORE_EVICTION);
-        if (!evictionTimers.hasElapsed(key, ofLock.compareTo(MIN_WAIT_BEFORE_EVICTION) > 0 ? ofLock : MIN_WAIT_BEFORE_EVICTION)) {
+        if (!evictionTimers.hasElapsed(
+                key, ofLock.compareTo(MIN_WAIT_BEFORE_EVICTION) > 0 ? ofLock : MIN_WAIT_BEFORE_EVICTION)) {
             return;
         }
         String why = pod

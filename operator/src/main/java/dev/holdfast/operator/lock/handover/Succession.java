@@ -107,9 +107,10 @@ public record Succession(
     public static Predicate<Pod> wouldYieldLock(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
-                        .anyMatch(pod ->
-                                LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.ASKING));
-        return pod -> isWanted && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
+                        .anyMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod)
+                                .has(Flag.ASKING));
+        return pod ->
+                isWanted && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
@@ -120,8 +121,9 @@ public record Succession(
                 .forEach(heldLease -> pendingRequest(heldLease)
                         .ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
         for (HeldLease heldLease : leasesEligibleForHandover()) {
-            Predicate<RankedPod> isAvailableAsSuccessor = pod -> pod.name().equals(successorBySlot.get(heldLease.slot()))
-                    || !successorBySlot.containsValue(pod.name());
+            Predicate<RankedPod> isAvailableAsSuccessor =
+                    pod -> pod.name().equals(successorBySlot.get(heldLease.slot()))
+                            || !successorBySlot.containsValue(pod.name());
             replaceFailedSuccessor(heldLease, isAvailableAsSuccessor)
                     .or(() -> findDueHandover(heldLease, isAvailableAsSuccessor))
                     .ifPresent(plannedHandover -> {
@@ -133,11 +135,13 @@ public record Succession(
         return handovers;
     }
 
-    private Optional<PlannedHandover> findDueHandover(HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
+    private Optional<PlannedHandover> findDueHandover(
+            HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         return applicableCauses(heldLease)
                 .flatMap(cause -> successorCandidates(heldLease, cause)
                         .filter(pod -> isAvailableAsSuccessor.test(pod) && isDue(heldLease, pod, cause))
-                        .map(pod -> new PlannedHandover(heldLease, pod, cause, holderIfCountedAsFailed(heldLease, cause))))
+                        .map(pod ->
+                                new PlannedHandover(heldLease, pod, cause, holderIfCountedAsFailed(heldLease, cause))))
                 .findFirst();
     }
 
@@ -154,7 +158,8 @@ public record Succession(
      * request names the holder itself. The released lock is then not kept for any pod, and goes to the standby with the
      * highest priority.
      */
-    private Optional<PlannedHandover> replaceFailedSuccessor(HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
+    private Optional<PlannedHandover> replaceFailedSuccessor(
+            HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         Optional<RankedPod> failed = pendingRequest(heldLease)
                 .filter(request -> PlannedHandover.isFromOperator(pods.lockName(), heldLease.pod(), request))
                 .flatMap(request -> rankedPods.stream()
@@ -164,8 +169,8 @@ public record Succession(
                         && pod.whyCannotWork(pods.lockName()).isPresent());
         return pendingHandoverCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
-                    .filter(pod ->
-                            isAvailableAsSuccessor.test(pod) && pod.whyCannotTakeOver(pods).isEmpty())
+                    .filter(pod -> isAvailableAsSuccessor.test(pod)
+                            && pod.whyCannotTakeOver(pods).isEmpty())
                     .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(heldLease));

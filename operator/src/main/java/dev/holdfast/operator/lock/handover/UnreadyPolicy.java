@@ -125,7 +125,8 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** Implements {@link Succession#whyUnreadyHolderStays}. */
     static Optional<String> whyHolderStays(Succession succession, HeldLease heldLease) {
         RankedPod holder = succession.holder(heldLease);
-        if (holder.unreadySince().isEmpty() || !succession.eligibleLeasesOfNonTerminatingHolders().contains(heldLease)) {
+        if (holder.unreadySince().isEmpty()
+                || !succession.eligibleLeasesOfNonTerminatingHolders().contains(heldLease)) {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);

@@ -112,7 +112,8 @@ public record ClusterAgreement(String reason, String message) {
                 "another cluster uses these Redis nodes under the name " + cluster
                         + "; if this cluster is a copy, give it other"
                         + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
-                        + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_CLUSTER_ANNOTATION + '='
+                        + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_CLUSTER_ANNOTATION
+                        + '='
                         + identity);
     }
 

@@ -114,7 +114,8 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode nodeSpe
     StatefulSet statefulSet(String fingerprint, boolean platformAssignsUserIds, Collection<StatefulSet> existing) {
         // This cluster runs only one node, so there is nothing to spread. With a fixed rule, changing scheduling.spread
         // does not restart the pod.
-        return resources(fingerprint).statefulSet(nodeIndex, platformAssignsUserIds, existing, SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED);
+        return resources(fingerprint)
+                .statefulSet(nodeIndex, platformAssignsUserIds, existing, SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED);
     }
 
     private NodeSetResources resources(String fingerprint) {

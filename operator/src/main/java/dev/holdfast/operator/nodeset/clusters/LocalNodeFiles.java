@@ -79,7 +79,8 @@ final class LocalNodeFiles {
         }
         // Sort the hashes, so that swapping the two passwords does not restart the node.
         List<String> hashes = Stream.of(
-                        credentials.password(), credentialsSecret.value(SECOND_PASSWORD_KEY).strip())
+                        credentials.password(),
+                        credentialsSecret.value(SECOND_PASSWORD_KEY).strip())
                 .filter(password -> !password.isEmpty())
                 .map(NodeUser::hash)
                 .distinct()
@@ -92,7 +93,9 @@ final class LocalNodeFiles {
                     user,
                     NodeSetNames.usesTls(node.set())
                             ? Optional.of(UserProvidedCa.read(
-                                    credentials.certificateAuthority(), credentialsSecret.value(CA_PRIVATE_KEY_FILE), now))
+                                    credentials.certificateAuthority(),
+                                    credentialsSecret.value(CA_PRIVATE_KEY_FILE),
+                                    now))
                             : Optional.empty());
         } catch (UnusableAuthorityException e) {
             throw new UnusableCredentialsException(where + e.getMessage());

@@ -84,9 +84,10 @@ final class LocalNodeRestart {
         if (localNodeSnapshot.credentialsError().isPresent()) {
             return planWaitingFor("the credentials are corrected");
         }
-        Optional<String> obstacle = canSkipRestartLock(own, localNodeSnapshot.pod().orElseThrow())
-                ? Optional.empty()
-                : describeWaitForNonVotingNode(nodeStates).or(() -> acquireRestartLock(node, credentials));
+        Optional<String> obstacle =
+                canSkipRestartLock(own, localNodeSnapshot.pod().orElseThrow())
+                        ? Optional.empty()
+                        : describeWaitForNonVotingNode(nodeStates).or(() -> acquireRestartLock(node, credentials));
         if (obstacle.isPresent()) {
             return planWaitingFor(obstacle.get());
         }
@@ -135,9 +136,11 @@ final class LocalNodeRestart {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
-        return describeWaitForNonVotingNode(nodeClient.inspect(node.set(), credentials).nodes())
+        return describeWaitForNonVotingNode(
+                        nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
-                        .filter(_ -> System.nanoTime() - startNanos > MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION.toNanos()));
+                        .filter(_ ->
+                                System.nanoTime() - startNanos > MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION.toNanos()));
     }
 
     private boolean withRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {

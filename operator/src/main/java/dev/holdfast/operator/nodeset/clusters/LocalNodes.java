@@ -73,7 +73,8 @@ public final class LocalNodes {
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
         return LocalNode.of(set, clusterName).map(node -> {
-            errors.applyAndRecordFailure("Service", () -> dependentResources.services.apply(set, List.of(node.service()), context));
+            errors.applyAndRecordFailure(
+                    "Service", () -> dependentResources.services.apply(set, List.of(node.service()), context));
             errors.applyAndRecordFailure(
                     "NetworkPolicy",
                     () -> dependentResources.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
@@ -83,7 +84,8 @@ public final class LocalNodes {
             Optional<String> credentialsError = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, credentialsSecret, wallClock.instant());
-                files.imminentCaExpiry(wallClock.instant()).ifPresent(end -> warnOfCaExpiry(set, credentialsSecret, end));
+                files.imminentCaExpiry(wallClock.instant())
+                        .ifPresent(end -> warnOfCaExpiry(set, credentialsSecret, end));
                 errors.applyOrThrowIfTransient("Secret", () -> files.write(store, wallClock.instant()))
                         .ifPresent(fingerprint -> errors.applyAndRecordFailure(
                                 "StatefulSet", () -> applyStatefulSet(node, fingerprint, context)));
@@ -107,7 +109,8 @@ public final class LocalNodes {
                 set,
                 "AuthorityExpiring",
                 Long.toString(end.getEpochSecond()),
-                "the CA in Secret " + credentialsSecret.name() + " expires at " + end + "; renew it in all clusters before then");
+                "the CA in Secret " + credentialsSecret.name() + " expires at " + end
+                        + "; renew it in all clusters before then");
     }
 
     private void applyStatefulSet(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {
@@ -131,7 +134,10 @@ public final class LocalNodes {
      * Also replaces the pod if its template is outdated and that is safe now.
      */
     public ReplacementPlan restartIfOutdated(
-            LocalNodeSnapshot localNodeSnapshot, NodeClient.Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+            LocalNodeSnapshot localNodeSnapshot,
+            NodeClient.Credentials credentials,
+            List<Node> nodeStates,
+            ApplyErrors errors) {
         return localNodeRestart.restartIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
     }
 }

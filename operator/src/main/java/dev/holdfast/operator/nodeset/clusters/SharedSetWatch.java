@@ -172,7 +172,8 @@ final class SharedSetWatch implements AutoCloseable {
                 .withAdminAccess(set, login, it -> it.set(NodeSetNames.uid(set)))
                 .sharedBy(sharing.ownFirst());
         Set<String> names = dependencies.locks.lockNamesOn(set);
-        String replaces = set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_CLUSTER_ANNOTATION, "");
+        String replaces =
+                set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_CLUSTER_ANNOTATION, "");
         Map<String, String> notes = dependencies.locks.notesToPublish(set);
         Reading reading = clusterReportExchange.exchange(shared, notes, names, replaces.strip());
         ensureEngineOpen(shared, login, reading.name());

@@ -91,8 +91,8 @@ public final class SharedSets implements AutoCloseable {
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
         watchesBySetUid.values().removeIf(SharedSetWatch::isStopped);
         if (NodeSetNames.sharingClusterNames(set).contains(clusterName)) {
-            SharedSetWatch watch =
-                    watchesBySetUid.computeIfAbsent(set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
+            SharedSetWatch watch = watchesBySetUid.computeIfAbsent(
+                    set.getMetadata().getUid(), uid -> startWatch(set, uid, credentials));
             watch.updateCredentials(credentials);
             if (closed) {
                 watch.close();
@@ -165,7 +165,8 @@ public final class SharedSets implements AutoCloseable {
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {
-        return Optional.ofNullable(watchesBySetUid.get(set.getMetadata().getUid())).filter(watch -> !watch.isStopped());
+        return Optional.ofNullable(watchesBySetUid.get(set.getMetadata().getUid()))
+                .filter(watch -> !watch.isStopped());
     }
 
     @Override

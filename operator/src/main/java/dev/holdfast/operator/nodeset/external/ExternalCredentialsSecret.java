@@ -40,7 +40,8 @@ public final class ExternalCredentialsSecret {
         Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
         return new ExternalCredentialsSecret(
                 name.orElse(""),
-                name.flatMap(it -> store.readIncludingUnmanaged(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
+                name.flatMap(it ->
+                        store.readIncludingUnmanaged(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
 
     /**

@@ -62,6 +62,8 @@ public final class NodeCertificates {
      * @param propagation how long kubelets may take to deliver a changed Secret to pods
      */
     public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration propagation, Instant now) {
-        return files.tls().map(tls -> tls.distributedToSidecarsAt().plus(propagation)).filter(now::isBefore);
+        return files.tls()
+                .map(tls -> tls.distributedToSidecarsAt().plus(propagation))
+                .filter(now::isBefore);
     }
 }

@@ -35,8 +35,8 @@ public final class NodeDependentResources {
     public final boolean platformAssignsUserIds;
 
     public NodeDependentResources(KubernetesClient client) {
-        this.statefulSets =
-                new ManagedResources<>(StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkVolumeNotRestored);
+        this.statefulSets = new ManagedResources<>(
+                StatefulSet.class, (_, _) -> false, new NodeVolumes(client)::checkVolumeNotRestored);
         this.platformAssignsUserIds = client.hasApiGroup(OPENSHIFT_SECURITY_API_GROUP, true);
     }
 

@@ -228,17 +228,20 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             if (updateStates.size() < size) {
                 return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
-            int upToDateCount =
-                    (int) updateStates.stream().filter(NodeUpdateState::isUpToDate).count();
+            int upToDateCount = (int)
+                    updateStates.stream().filter(NodeUpdateState::isUpToDate).count();
             Optional<String> outdatedNonVoting = firstMatchingName(
                     updateStates,
-                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.NOT_VOTING);
+                    nodeUpdateState ->
+                            nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.NOT_VOTING);
             Optional<String> awaitedNode = firstMatchingName(
                     updateStates,
-                    nodeUpdateState -> !nodeUpdateState.isOutdated() && nodeUpdateState.voteState() != VoteState.VOTING);
+                    nodeUpdateState ->
+                            !nodeUpdateState.isOutdated() && nodeUpdateState.voteState() != VoteState.VOTING);
             Optional<String> unknown = firstMatchingName(
                     updateStates,
-                    nodeUpdateState -> nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.UNKNOWN);
+                    nodeUpdateState ->
+                            nodeUpdateState.isOutdated() && nodeUpdateState.voteState() == VoteState.UNKNOWN);
             Optional<String> anyOutdated = firstMatchingName(updateStates, NodeUpdateState::isOutdated);
             Optional<String> nextToReplace = outdatedNonVoting.or(
                     () -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));

@@ -62,8 +62,8 @@ public record NodeVolumes(KubernetesClient client) {
                 .filter(claim -> Labels.MANAGED_BY_VALUE.equals(
                         claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
                 .filter(claim -> !claim.isMarkedForDeletion())
-                .filter(claim ->
-                        !NodeBootstrap.isBootstrapped(set) || creationTimeOf(claim).isBefore(creationTimeOf(set)));
+                .filter(claim -> !NodeBootstrap.isBootstrapped(set)
+                        || creationTimeOf(claim).isBefore(creationTimeOf(set)));
         if (restored.isPresent()) {
             throw new IllegalArgumentException(
                     "the PersistentVolumeClaim " + restored.get().getMetadata().getName()

@@ -75,7 +75,12 @@ public final class NodeSpreader {
 
         public SpreadRule spreadRuleFor(String node) {
             return SpreadRule.choose(
-                    set, isBootstrapped, node, statefulSets, placement, moveDecision.equals(new MoveDecision.Move(node)));
+                    set,
+                    isBootstrapped,
+                    node,
+                    statefulSets,
+                    placement,
+                    moveDecision.equals(new MoveDecision.Move(node)));
         }
     }
 

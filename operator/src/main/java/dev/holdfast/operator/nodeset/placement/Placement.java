@@ -65,7 +65,8 @@ public record Placement(List<String> redisNodes, Map<String, String> kubernetesN
 
     /** Whether each Redis node runs on its own Kubernetes node. */
     boolean isFullySpread() {
-        return kubernetesNodesWithSeveralRedisNodes().isEmpty() && unscheduledRedisNodes().isEmpty();
+        return kubernetesNodesWithSeveralRedisNodes().isEmpty()
+                && unscheduledRedisNodes().isEmpty();
     }
 
     /**

@@ -29,7 +29,8 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
         }
         boolean isRequired = placementAnalysis.set().getSpec().scheduling().spread() == Spread.Required;
         boolean isEnforced =
-                placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst()) == SpreadRule.SEPARATE_HOSTS_REQUIRED;
+                placementAnalysis.spreadRuleFor(placement.redisNodes().getFirst())
+                        == SpreadRule.SEPARATE_HOSTS_REQUIRED;
         if (placement.kubernetesNodesWithSeveralRedisNodes().isEmpty()) {
             List<String> waiting = placement.unscheduledRedisNodes();
             return new SpreadCondition(

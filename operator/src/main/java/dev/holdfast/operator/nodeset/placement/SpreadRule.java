@@ -65,7 +65,8 @@ public enum SpreadRule {
                 .filter(known -> known.getMetadata().getName().equals(node))
                 .map(SpreadRule::of)
                 .findAny();
-        return current.filter(rule -> rule == LEGACY_TOPOLOGY_SPREAD_PREFERRED || (rule == LEGACY_TOPOLOGY_SPREAD_REQUIRED && isRequired))
+        return current.filter(rule -> rule == LEGACY_TOPOLOGY_SPREAD_PREFERRED
+                        || (rule == LEGACY_TOPOLOGY_SPREAD_REQUIRED && isRequired))
                 .filter(_ -> !isNextToMove)
                 .orElse(SEPARATE_HOSTS_PREFERRED);
     }
@@ -79,7 +80,8 @@ public enum SpreadRule {
             boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {
         return existing.stream().anyMatch(node -> of(node) == SEPARATE_HOSTS_REQUIRED)
                 || placement.isFullySpread()
-                || (!isBootstrapped && placement.kubernetesNodesWithSeveralRedisNodes().isEmpty());
+                || (!isBootstrapped
+                        && placement.kubernetesNodesWithSeveralRedisNodes().isEmpty());
     }
 
     /** Returns the rule that a StatefulSet's pod template currently has. */

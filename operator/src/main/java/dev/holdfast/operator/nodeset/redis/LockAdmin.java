@@ -79,7 +79,10 @@ public final class LockAdmin {
          * @param releaseWaitTimeout how long to wait for releases
          */
         public PauseState pauseFreeSlots(
-                RedisNodeSet set, LockFile.Nodes lockNodes, Set<String> podsDeniedRenewal, Duration releaseWaitTimeout) {
+                RedisNodeSet set,
+                LockFile.Nodes lockNodes,
+                Set<String> podsDeniedRenewal,
+                Duration releaseWaitTimeout) {
             // Block the renewals of this cluster's pods only, because only a pod's own operator knows whether it would
             // keep working without the lock.
             Set<String> holders = lockNodes
@@ -93,7 +96,8 @@ public final class LockAdmin {
                 survey = nodeClient.withAdminAccess(
                         set,
                         credentials.apply(set),
-                        it -> pauseMarkers.advance(toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, releaseWaitTimeout));
+                        it -> pauseMarkers.advance(
+                                toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, releaseWaitTimeout));
             } catch (IllegalArgumentException e) {
                 // A set that was stored earlier may have an address that the current CRD would reject.
                 return new PauseState(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
@@ -151,7 +155,8 @@ public final class LockAdmin {
      * {@link UnreachableHolderNotifier#mark}. Runs asynchronously, because one of the Redis nodes is often unreachable
      * along with the pod.
      */
-    public void markHolderUnreachableAsync(RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
+    public void markHolderUnreachableAsync(
+            RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
