@@ -28,9 +28,9 @@ const (
 	initialOutageTimeoutSeconds = 15
 	maxOutageTimeoutSeconds     = 120
 
-	// resumeWindowSeconds is how long a leader that resigned without knowing of a standby may campaign again although
+	// reelectionWindowSeconds is how long a leader that resigned without knowing of a standby may campaign again although
 	// it cannot use the API server. A healthy standby would take the lock well within this time.
-	resumeWindowSeconds = 10
+	reelectionWindowSeconds = 10
 
 	// maxInformerBackoffSeconds limits how long a standby waits for its informers to reconnect after an outage. An
 	// informer backs off for up to twice the length of the outage, but watchRetryTransport keeps that below this limit.
@@ -57,17 +57,17 @@ type apiServerMonitor struct {
 
 	initialOutageTimeout, maxInformerBackoff time.Duration
 
-	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitOutage runs at a time.
+	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitDisqualifyingOutage runs at a time.
 	outageTimeout time.Duration // how long a leader tolerates an unusable API server
-	// resignedWithoutStandby is set when this pod resigns although the sidecar cannot report whether a standby waits.
-	resignedWithoutStandby bool
-	// resumeUntil is the end of the window in which this pod may lead again without a usable API server.
-	resumeUntil time.Time
+	// resignedWithStandbyUnknown is set when this pod resigns although the sidecar cannot report whether a standby waits.
+	resignedWithStandbyUnknown bool
+	// reelectionWindowEnd is the end of the window in which this pod may lead again without a usable API server.
+	reelectionWindowEnd time.Time
 
 	mu            sync.Mutex
 	probeURLs     []string      // API server URLs that the controller is authorized to read
 	downSince     time.Time     // start of the current outage; zero while the API server is usable
-	recovered     chan struct{} // closed when the current or most recent outage ends
+	outageEnded   chan struct{} // closed when the current or most recent outage ends
 	errorLoggedAt time.Time
 	cachesFreshAt time.Time // when the informers are assumed to have reconnected after an outage
 }
@@ -135,10 +135,10 @@ func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 		backOff := min(2*time.Since(a.downSince), a.maxInformerBackoff)
 		a.downSince, a.cachesFreshAt = time.Time{}, time.Now().Add(backOff)
 		a.errorLoggedAt = time.Time{}
-		close(a.recovered)
+		close(a.outageEnded)
 		a.log.Info("This pod can use the API server again", "standbyWaits", backOff.Round(time.Second).String())
 	case err != nil && a.downSince.IsZero():
-		a.downSince, a.recovered = time.Now(), make(chan struct{})
+		a.downSince, a.outageEnded = time.Now(), make(chan struct{})
 	}
 	if err != nil && ctx.Err() == nil && time.Since(a.errorLoggedAt) > errorLogPeriodSeconds*a.timeUnit {
 		a.errorLoggedAt = time.Now()
@@ -154,13 +154,13 @@ func (a *apiServerMonitor) recoverySignal() <-chan struct{} {
 	if a.downSince.IsZero() {
 		return nil
 	}
-	return a.recovered
+	return a.outageEnded
 }
 
-// allowsTerm reports whether this pod may start leading. Outside the resume window, that needs a usable API server and
+// mayStartLeading reports whether this pod may start leading. Outside the resume window, that needs a usable API server and
 // fresh caches, because stale caches may lack the previous leader's changes.
-func (a *apiServerMonitor) allowsTerm(ctx context.Context) bool {
-	return a.isInResumeWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
+func (a *apiServerMonitor) mayStartLeading(ctx context.Context) bool {
+	return a.isInReelectionWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
 }
 
 func (a *apiServerMonitor) hasFreshCaches() bool {
@@ -169,7 +169,9 @@ func (a *apiServerMonitor) hasFreshCaches() bool {
 	return a.downSince.IsZero() && !time.Now().Before(a.cachesFreshAt)
 }
 
-func (a *apiServerMonitor) isInResumeWindow() bool { return time.Now().Before(a.resumeUntil) }
+func (a *apiServerMonitor) isInReelectionWindow() bool {
+	return time.Now().Before(a.reelectionWindowEnd)
+}
 
 // awaitUsable blocks until this pod can use the API server or ctx is cancelled.
 func (a *apiServerMonitor) awaitUsable(ctx context.Context) {
@@ -179,17 +181,17 @@ func (a *apiServerMonitor) awaitUsable(ctx context.Context) {
 
 // awaitCampaignAllowed blocks until this pod may campaign for the lock or ctx is cancelled.
 func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
-	a.resumeUntil = time.Time{}
-	if a.resignedWithoutStandby {
-		a.resignedWithoutStandby, a.resumeUntil = false, time.Now().Add(resumeWindowSeconds*a.timeUnit)
+	a.reelectionWindowEnd = time.Time{}
+	if a.resignedWithStandbyUnknown {
+		a.resignedWithStandbyUnknown, a.reelectionWindowEnd = false, time.Now().Add(reelectionWindowSeconds*a.timeUnit)
 	}
-	for !a.hasFreshCaches() && !a.allowsTerm(ctx) && a.sleepPollPeriod(ctx) {
+	for !a.hasFreshCaches() && !a.mayStartLeading(ctx) && a.sleepPollPeriod(ctx) {
 	}
 }
 
-// awaitOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or until ctx is
+// awaitDisqualifyingOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or until ctx is
 // cancelled. The channel leading is closed once this pod is the leader.
-func (a *apiServerMonitor) awaitOutage(ctx context.Context, leading <-chan struct{}) {
+func (a *apiServerMonitor) awaitDisqualifyingOutage(ctx context.Context, leading <-chan struct{}) {
 	// When an outage that affects all pods ends, a standby may notice before the leader does. To avoid a needless
 	// hand-over, resign only if a probe still fails after a standby was seen.
 	sawStandby := false
@@ -199,7 +201,7 @@ func (a *apiServerMonitor) awaitOutage(ctx context.Context, leading <-chan struc
 			continue
 		}
 		if !isClosed(leading) {
-			if a.isInResumeWindow() {
+			if a.isInReelectionWindow() {
 				continue
 			}
 			return
@@ -208,7 +210,7 @@ func (a *apiServerMonitor) awaitOutage(ctx context.Context, leading <-chan struc
 		isTimedOut := ctx.Err() == nil && time.Since(lastSuccess) >= a.outageTimeout
 		if isTimedOut && errors.Is(err, holdfast.ErrRefused) {
 			a.log.Info("Giving way, because this sidecar is too old to tell whether another pod can use the API server")
-			a.resignedWithoutStandby, a.outageTimeout = true, min(2*a.outageTimeout, maxOutageTimeoutSeconds*a.timeUnit)
+			a.resignedWithStandbyUnknown, a.outageTimeout = true, min(2*a.outageTimeout, maxOutageTimeoutSeconds*a.timeUnit)
 			return
 		} else if isTimedOut && sawStandby && hasStandby {
 			a.log.Info("Giving way to a pod that can use the API server")

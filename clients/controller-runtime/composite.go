@@ -72,22 +72,22 @@ type compositeLock struct {
 	timings  leaseTimings
 	log      logr.Logger
 
-	hasRead         bool
-	observedSpec    *coordination.LeaseSpec // from the last read; nil if the Lease does not exist
-	holderExpiresAt time.Time               // when the holder in observedSpec stops counting as live
-	isAbandoned     bool                    // the Lease is too old or was never held, so it implies no old pods
+	hasReadLease     bool
+	observedSpec     *coordination.LeaseSpec // from the last read; nil if the Lease does not exist
+	holderExpiresAt  time.Time               // when the holder in observedSpec stops counting as live
+	isLeaseAbandoned bool                    // the Lease is too old or was never held, so it implies no old pods
 
-	lastWritten   *leaseSnapshot // the result of the last request, if that was a successful update
-	syncStartedAt time.Time      // when the last call of tryAcquireOrRenew started
-	deadline      time.Time      // when the term ends unless renewed; zero outside the migration window
+	lastWrittenLease     *leaseSnapshot // the result of the last request, if that was a successful update
+	lastAttemptStartedAt time.Time      // when the last call of tryAcquireOrRenew started
+	renewalDeadline      time.Time      // when the term ends unless renewed; zero outside the migration window
 
-	lastStatus         string
+	lastLoggedStatus   string
 	hasLoggedForbidden bool
 }
 
 // acquire blocks until the Lease allows a term to start or ctx is cancelled. The caller must hold the Holdfast lock.
 func (c *compositeLock) acquire(ctx context.Context) {
-	c.lastWritten, c.deadline = nil, time.Time{}
+	c.lastWrittenLease, c.renewalDeadline = nil, time.Time{}
 	for {
 		err := c.tryAcquireOrRenew(ctx)
 		if errors.Is(err, errForeignHolder) {
@@ -107,10 +107,10 @@ func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 	})
 	defer timer.Stop()
 	for {
-		if c.deadline.IsZero() {
+		if c.renewalDeadline.IsZero() {
 			timer.Stop()
 		} else {
-			timer.Reset(time.Until(c.deadline))
+			timer.Reset(time.Until(c.renewalDeadline))
 		}
 		if !c.awaitRetry(ctx) {
 			return
@@ -127,16 +127,16 @@ func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 func (c *compositeLock) awaitRetry(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
-	case <-time.After(c.timings.retryPeriod - time.Since(c.syncStartedAt)):
+	case <-time.After(c.timings.retryPeriod - time.Since(c.lastAttemptStartedAt)):
 	}
 	return ctx.Err() == nil
 }
 
 // tryAcquireOrRenew makes one attempt to acquire or renew the Lease. It returns nil if this pod may lead.
 func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
-	c.syncStartedAt = time.Now()
-	if c.lastWritten != nil {
-		if err := c.renew(ctx, c.lastWritten); !errors.Is(err, errConflict) {
+	c.lastAttemptStartedAt = time.Now()
+	if c.lastWrittenLease != nil {
+		if err := c.renew(ctx, c.lastWrittenLease); !errors.Is(err, errConflict) {
 			return err
 		}
 	}
@@ -145,7 +145,7 @@ func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
 	case err != nil:
 		return err
 	case current == nil:
-		c.deadline = time.Time{}
+		c.renewalDeadline = time.Time{}
 		return nil
 	case current.holder() != c.identity && current.requestedAt.Before(c.holderExpiresAt):
 		return fmt.Errorf("%w: %s", errForeignHolder, current.holder())
@@ -166,12 +166,12 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	} else if !equality.Semantic.DeepEqual(c.observedSpec, &current.Spec) {
 		c.observedSpec, c.holderExpiresAt = current.Spec.DeepCopy(), time.Time{}
 		wasNeverHeld := current.holder() == "" && current.Spec.RenewTime == nil
-		c.isAbandoned = wasNeverHeld || !c.hasRead && current.age() > migrationWindow
-		if current.holder() != "" && !c.isAbandoned {
+		c.isLeaseAbandoned = wasNeverHeld || !c.hasReadLease && current.age() > migrationWindow
+		if current.holder() != "" && !c.isLeaseAbandoned {
 			c.holderExpiresAt = time.Now().Add(time.Duration(ptr.Deref(current.Spec.LeaseDurationSeconds, defaultLeaseDurationSeconds)) * time.Second)
 		}
 	}
-	c.hasRead = true
+	c.hasReadLease = true
 	return current, nil
 }
 
@@ -182,12 +182,12 @@ func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err 
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])
 	isMigrating := current.serverTime.Sub(seenAt) < migrationWindow
 	if !isMigrating {
-		c.deadline = time.Time{}
+		c.renewalDeadline = time.Time{}
 	}
-	c.lastWritten, err = c.leases.update(ctx, lease)
+	c.lastWrittenLease, err = c.leases.update(ctx, lease)
 	switch {
 	case err == nil && isMigrating:
-		c.deadline = c.lastWritten.requestedAt.Add(c.timings.renewDeadline)
+		c.renewalDeadline = c.lastWrittenLease.requestedAt.Add(c.timings.renewDeadline)
 		c.logStatus("Holding the Lease too; during the migration window, an outage of the API server ends the term", "windowEnds", seenAt.Add(migrationWindow))
 	case err == nil:
 		c.logStatus("Holding the Lease too; delete it when no rollback to a version without Holdfast is needed any more")
@@ -221,7 +221,7 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 	// is invalid or in the future.
 	text, isAnnotated := lease.Annotations[foreignHolderSeenAtAnnotation]
 	seenAt, err := time.Parse(time.RFC3339, text)
-	if isForeign && !c.isAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {
+	if isForeign && !c.isLeaseAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {
 		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, foreignHolderSeenAtAnnotation, current.serverTime.UTC().Format(time.RFC3339))
 	}
 	return lease
@@ -229,8 +229,8 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 
 // logStatus logs a message unless it repeats the last one.
 func (c *compositeLock) logStatus(message string, keysAndValues ...any) {
-	if message != c.lastStatus {
-		c.lastStatus = message
+	if message != c.lastLoggedStatus {
+		c.lastLoggedStatus = message
 		c.log.Info(message, keysAndValues...)
 	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// exitMargin is how long before the validity expires the process exits if its work has not stopped.
-	exitMargin = 100 * time.Millisecond
+	// exitMarginBeforeExpiry is how long before the validity expires the process exits if its work has not stopped.
+	exitMarginBeforeExpiry = 100 * time.Millisecond
 
 	// overrunGracePeriod is how long the work gets to stop if the validity has already expired. That happens after a
 	// process pause, when the work had no chance to notice in time.
@@ -34,7 +34,7 @@ func (e elector) runTerm(processCtx context.Context, t *termManager) error {
 	ctx, cancel := context.WithCancel(processCtx)
 	defer cancel()
 	context.AfterFunc(t.termCtx, cancel)
-	t.standby.begin(ctx)
+	t.standbyPhase.begin(ctx)
 
 	var err error
 	for err == nil && ctx.Err() == nil {
@@ -57,14 +57,14 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	defer watching.Wait()
 	defer cancelCampaign()
 	goInGroup(&watching, func() {
-		e.api.awaitOutage(ctx, t.leading.started)
+		e.api.awaitDisqualifyingOutage(ctx, t.leadingPhase.started)
 		cancelCampaign()
 	})
 	result := make(chan error, 2)
 	go func() {
 		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
 			defer cancelCampaign() // Runnables cannot be restarted, so Client.Lead must not start a second term.
-			if !e.api.allowsTerm(ctx) {
+			if !e.api.mayStartLeading(ctx) {
 				return nil
 			}
 			e.leadUntilTermEnds(ctx, t, lease, stopRunnables)
@@ -92,7 +92,7 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 	log := e.log.WithValues("fencingToken", lease.FencingToken())
 	log.Info("Started leading")
 	logIfMultipleHolders(log, lease)
-	t.leading.begin(context.WithValue(ctx, leaseContextKey{}, lease))
+	t.leadingPhase.begin(context.WithValue(ctx, leaseContextKey{}, lease))
 	<-ctx.Done()
 	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
 	stopWatches()
@@ -105,11 +105,11 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 // awaitStopWithinValidity reports whether stopped is closed before the lease's validity expires. It re-reads the
 // validity after each wait, because a hand-over extends it while the work stops.
 func awaitStopWithinValidity(stopped <-chan struct{}, lease holdfast.Lease) bool {
-	timeout := lease.ValidFor() - exitMargin
+	timeout := lease.ValidFor() - exitMarginBeforeExpiry
 	if timeout <= 0 {
 		timeout = overrunGracePeriod
 	}
-	for ; timeout > 0; timeout = lease.ValidFor() - exitMargin {
+	for ; timeout > 0; timeout = lease.ValidFor() - exitMarginBeforeExpiry {
 		select {
 		case <-stopped:
 			return true

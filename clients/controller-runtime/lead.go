@@ -65,7 +65,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 			}
 			// setup may call the API server, so wait until that is usable. Skip the wait if this pod resigned without
 			// knowing of a standby, because it may have to lead again during the outage.
-			if !api.resignedWithoutStandby {
+			if !api.resignedWithStandbyUnknown {
 				if api.awaitUsable(ctx); ctx.Err() != nil {
 					return nil
 				}

@@ -142,7 +142,7 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 		attempt, cancelCampaign := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
 		goInGroup(&watching, func() {
-			m.api.awaitOutage(attempt, m.elected)
+			m.api.awaitDisqualifyingOutage(attempt, m.elected)
 			cancelCampaign(errAPIServerUnusable)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
@@ -199,7 +199,7 @@ func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, c
 		// Without the API server, reconciliations cannot finish. Lease-based election would not wait for them either.
 		exitDeadline = time.Now().Add(m.api.timeUnit)
 	}
-	for m.lease.ValidFor() > exitMargin && !m.kubernetesLeaseLost.Load() && (!hasExitDeadline || time.Now().Before(exitDeadline)) {
+	for m.lease.ValidFor() > exitMarginBeforeExpiry && !m.kubernetesLeaseLost.Load() && (!hasExitDeadline || time.Now().Before(exitDeadline)) {
 		time.Sleep(validityPollInterval)
 	}
 	m.log.Error(nil, "Exiting, because the term is over, and the goroutines of this process would work beside the next leader")

@@ -8,7 +8,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
-const localIdentity = "this process"
+const placeholderHolderIdentity = "this process"
 
 // A resourceLockAdapter implements client-go's resourcelock.Interface, to tell the manager's elector when this process
 // has acquired the Holdfast lock. It stores nothing, and never reports the loss of the lock.
@@ -22,7 +22,7 @@ type resourceLockAdapter struct {
 // only notice the election at its next poll.
 func (l resourceLockAdapter) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	l.startCampaign()
-	holder := localIdentity
+	holder := placeholderHolderIdentity
 	select {
 	case <-l.elected:
 	case <-ctx.Done():
@@ -44,6 +44,6 @@ func (l resourceLockAdapter) Create(ctx context.Context, record resourcelock.Lea
 
 func (resourceLockAdapter) RecordEvent(string) {}
 
-func (resourceLockAdapter) Identity() string { return localIdentity }
+func (resourceLockAdapter) Identity() string { return placeholderHolderIdentity }
 
 func (l resourceLockAdapter) Describe() string { return l.name }

@@ -19,7 +19,7 @@ var errTermEnded = errors.New("the term of this manager has ended; use the manag
 // some already while this process is a standby, and the others once it leads. All of them stop when the term ends.
 type termManager struct {
 	manager.Manager
-	standby, leading phase
+	standbyPhase, leadingPhase phase
 
 	termCtx context.Context
 	endTerm context.CancelCauseFunc
@@ -45,7 +45,7 @@ func (p *phase) begin(ctx context.Context) {
 
 func newTermManager(mgr manager.Manager) *termManager {
 	t := &termManager{Manager: mgr}
-	t.standby.started, t.leading.started = make(chan struct{}), make(chan struct{})
+	t.standbyPhase.started, t.leadingPhase.started = make(chan struct{}), make(chan struct{})
 	t.termCtx, t.endTerm = context.WithCancelCause(context.Background())
 	return t
 }
@@ -81,14 +81,14 @@ func (t *termManager) Add(runnable manager.Runnable) error {
 
 func (t *termManager) startRunnable(runnable manager.Runnable) error {
 	if !needsLeaderElection(runnable) {
-		return t.runInPhase(&t.standby, runnable.Start)
+		return t.runInPhase(&t.standbyPhase, runnable.Start)
 	}
 	if it, ok := runnable.(warmable); ok {
-		if err := t.runInPhase(&t.standby, it.Warmup); err != nil {
+		if err := t.runInPhase(&t.standbyPhase, it.Warmup); err != nil {
 			return err
 		}
 	}
-	return t.runInPhase(&t.leading, runnable.Start)
+	return t.runInPhase(&t.leadingPhase, runnable.Start)
 }
 
 // runInPhase waits for the phase to start, and runs step with its context. It ignores an error that step returns after
@@ -120,7 +120,7 @@ func needsLeaderElection(runnable manager.Runnable) bool {
 
 func (t *termManager) Elected() <-chan struct{} {
 	t.mustExitAfterTerm.Store(true)
-	return t.leading.started
+	return t.leadingPhase.started
 }
 
 func (t *termManager) GetControllerOptions() config.Controller {

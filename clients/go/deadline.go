@@ -17,12 +17,12 @@ import (
 // this process never got the key, as in an outage or behind one slow holder.
 func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyWasGranted || k.keepFor != nil {
+	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyGrantedDuringWait || k.keepFor != nil {
 		return
 	}
 	timeout := clock.Now() - k.startedAt + time.Until(deadline)
 	limit := timeout / 4 * 3
-	if timeout > 0 && o.at-k.startedAt > limit && (k.maxWait > limit || k.watchesHolder()) {
+	if timeout > 0 && o.completedAt-k.startedAt > limit && (k.maxWait > limit || k.watchesHolder()) {
 		c.deadlineWarningOnce.Do(func() {
 			slog.Warn("calls time out because they wait for a busy key until just before their context's deadline; pass a Wait that leaves time for the work, such as half of the time until the deadline",
 				"lock", k.name, "wait", k.maxWait, "timeout", timeout.Round(time.Millisecond))

@@ -76,14 +76,14 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 		if ctx.Err() != nil { // The context's cause may be the ErrHeld of another call, as in an errgroup.
 			return false, context.Cause(ctx)
 		}
-		if errors.Is(err, errKept) {
+		if errors.Is(err, errHeldByKeepFor) {
 			return false, nil
 		}
 	}
 }
 
-// errKept is the ErrHeld of a key that is still locked because its last holder released it with KeepFor.
-var errKept = fmt.Errorf("%w", ErrHeld)
+// errHeldByKeepFor is the ErrHeld of a key that is still locked because its last holder released it with KeepFor.
+var errHeldByKeepFor = fmt.Errorf("%w", ErrHeld)
 
 // WithKey runs work while this process holds a key of a lock of mode Mutex. A key is any text that is not empty.
 // It does not skip a job that runs elsewhere; [Client.Once] does.
@@ -315,7 +315,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 				return nil, r, fmt.Errorf("%w: each lease was over when its response came; raise leaseDuration", ErrUnavailable)
 			}
 		case isRefusalFinal && r.KeptForMs > 0:
-			return nil, r, fmt.Errorf("%w: %s", errKept, r.Detail)
+			return nil, r, fmt.Errorf("%w: %s", errHeldByKeepFor, r.Detail)
 		case isRefusalFinal:
 			return nil, r, fmt.Errorf("%w: %s", ErrHeld, r.Detail)
 		}

@@ -58,7 +58,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
 	defer func() {
 		body := map[string]any{"fencingToken": t.token}
-		if report := supervision.FromContext(ctx); report != nil && report.HasFailed.Load() {
+		if report := supervision.FromContext(ctx); report != nil && report.LastStartFailed.Load() {
 			body["standDown"] = "10s"
 		}
 		w.client.release(t, w.resignRequest(body))

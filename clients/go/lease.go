@@ -107,7 +107,7 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	}
 	t.scheduleExpiryCheckLocked()
 	if report := supervision.FromContext(t.ctx); report != nil {
-		report.AwaitsHealth.Store(g.UnhealthyReason != "")
+		report.AwaitsFirstHealthPass.Store(g.UnhealthyReason != "")
 		report.IsUnhealthy.Store(g.UnhealthyReason != "" && g.HandingOver)
 	}
 	if g.HandingOver && g.UnhealthyReason != "" {

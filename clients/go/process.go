@@ -22,11 +22,11 @@ type pollBatcher struct {
 	path   string
 
 	// These fields are guarded by the mutex of batchers.
-	workers       map[string]*worker // by lock name
-	closeStream   context.CancelFunc // closes the shared event stream; nil until a second worker joins
-	isUnsupported bool               // set if the sidecar is too old for batched polls
-	pending       []*batchedPoll
-	isSending     bool
+	workersByLock         map[string]*worker // by lock name
+	closeStream           context.CancelFunc // closes the shared event stream; nil until a second worker joins
+	isBatchingUnsupported bool               // set if the sidecar is too old for batched polls
+	pending               []*batchedPoll
+	isSending             bool
 }
 
 // batchers holds the pollBatcher of each sidecar URL.
@@ -54,11 +54,11 @@ func (w *worker) joinBatcher() {
 	defer batchers.Unlock()
 	p := batchers.byURL[w.client.url]
 	if p == nil {
-		p = &pollBatcher{client: w.client, path: "/v1/processes/" + newID(), workers: map[string]*worker{}}
+		p = &pollBatcher{client: w.client, path: "/v1/processes/" + newID(), workersByLock: map[string]*worker{}}
 		batchers.byURL[w.client.url] = p
 	}
-	w.batcher, p.workers[w.lock] = p, w
-	if len(p.workers) > 1 && p.closeStream == nil {
+	w.batcher, p.workersByLock[w.lock] = p, w
+	if len(p.workersByLock) > 1 && p.closeStream == nil {
 		var ctx context.Context
 		ctx, p.closeStream = context.WithCancel(context.Background())
 		go p.client.streamEvents(ctx, request{method: http.MethodGet, path: p.path + "/events"}, p.isBatching, p.onEvent)
@@ -70,8 +70,8 @@ func (w *worker) joinBatcher() {
 func (p *pollBatcher) leave(w *worker) {
 	batchers.Lock()
 	defer batchers.Unlock()
-	delete(p.workers, w.lock)
-	if len(p.workers) == 0 {
+	delete(p.workersByLock, w.lock)
+	if len(p.workersByLock) == 0 {
 		delete(batchers.byURL, p.client.url)
 		if p.closeStream != nil {
 			p.closeStream()
@@ -90,7 +90,7 @@ func (p *pollBatcher) isBatching() bool {
 }
 
 func (p *pollBatcher) isBatchingLocked() bool {
-	return p.closeStream != nil && !p.isUnsupported
+	return p.closeStream != nil && !p.isBatchingUnsupported
 }
 
 // onEvent wakes the workers of the locks that a sidecar event lists, or all workers if it lists none.
@@ -99,7 +99,7 @@ func (p *pollBatcher) onEvent(data string) {
 	_ = json.Unmarshal([]byte(data), &event)
 	batchers.Lock()
 	defer batchers.Unlock()
-	for lock, w := range p.workers {
+	for lock, w := range p.workersByLock {
 		if len(event.Locks) == 0 || slices.Contains(event.Locks, lock) {
 			w.stateChanged.wake()
 		}
@@ -162,7 +162,7 @@ func (p *pollBatcher) sendBatch(polls []*batchedPoll) {
 	isComplete := err == nil && len(batchResponse.Polls) == len(polls)
 	if !isUnavailable && !isComplete {
 		batchers.Lock()
-		p.isUnsupported = true
+		p.isBatchingUnsupported = true
 		batchers.Unlock()
 	}
 	for i, poll := range polls {

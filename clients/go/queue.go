@@ -45,7 +45,7 @@ type callLimiter struct {
 	admittedKeys                    int       // keys that are held, or requested from the sidecar
 	admittedOrWaitingKeys           int       // admittedKeys, plus the keys of the calls that wait in reserveKeys
 	pendingCancellations            int       // cancelled requests that the sidecar has not ended yet
-	sharedPermits                   int       // permits that the queues have taken from the shared pool
+	sharedPermitsInUse              int       // permits that the queues have taken from the shared pool
 	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use the reserved keys.
 }
 
@@ -98,20 +98,20 @@ type keyQueue struct {
 	takenPermits chan struct{} // has one element for each permit that a call holds or that is withheld
 
 	// callLimiter.mu guards the following fields.
-	callCount                      int
-	sharedPermits, withheldPermits int           // permits that the queue has taken from the shared pool, and may still take
-	lastRefusal, lastFailure       callOutcome   // the latest 409 and the latest ErrUnavailable, which queued calls may share
-	lastGrantAt                    time.Duration // when a call last got the key
+	callCount                                int
+	borrowedSharedPermits, borrowablePermits int           // permits that the queue has taken from the shared pool, and may still take
+	lastRefusal, lastFailure                 callOutcome   // the latest 409 and the latest ErrUnavailable, which queued calls may share
+	lastGrantAt                              time.Duration // when a call last got the key
 }
 
 // A callOutcome is the result of a call for keys: a term or an error, and the time at which the call got it.
 type callOutcome struct {
-	term     *term
-	response response
-	err      error
-	at       time.Duration
+	term        *term
+	response    response
+	err         error
+	completedAt time.Duration
 
-	keyWasGranted bool // This call, or another one of this process, got the key while this call waited.
+	keyGrantedDuringWait bool // This call, or another one of this process, got the key while this call waited.
 }
 
 type acquireFunc func(context.Context, keyRequest) (*term, response, error)
@@ -125,7 +125,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 				c.freeKeys(k.keyCount())
 			}
 		}
-		o.at = clock.Now()
+		o.completedAt = clock.Now()
 		return o
 	}
 	if k.isTry {
@@ -200,9 +200,9 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	// A call without a Wait has no deadline in the queue. Instead it adopts what the calls ahead of it have found since
 	// it began: that the holder is alive, or that the sidecar is still unavailable after this call's retry deadline.
 	refusal, failure := c.lastOutcomes(q)
-	if refusal.err != nil && refusal.at >= k.startedAt {
+	if refusal.err != nil && refusal.completedAt >= k.startedAt {
 		return callOutcome{}, false
-	} else if failure.err != nil && failure.at >= k.retryDeadline() {
+	} else if failure.err != nil && failure.completedAt >= k.retryDeadline() {
 		return failure, true
 	}
 	return c.recordOutcome(ctx, q, call()), true
@@ -218,9 +218,9 @@ func (c *callLimiter) join(id queueID) *keyQueue {
 		q = newKeyQueue(id)
 		c.queues[id] = q
 	}
-	hasRoom := c.sharedPermits < maxSharedPermits-multiKeyOnlyPermits || (id.kind == kindMultiKey && c.sharedPermits < maxSharedPermits)
-	if q.callCount++; q.callCount > 1+q.sharedPermits && q.withheldPermits > 0 && hasRoom {
-		c.sharedPermits++
+	hasRoom := c.sharedPermitsInUse < maxSharedPermits-multiKeyOnlyPermits || (id.kind == kindMultiKey && c.sharedPermitsInUse < maxSharedPermits)
+	if q.callCount++; q.callCount > 1+q.borrowedSharedPermits && q.borrowablePermits > 0 && hasRoom {
+		c.sharedPermitsInUse++
 		q.addSharedPermitLocked()
 	}
 	return q
@@ -232,7 +232,7 @@ func (c *callLimiter) leave(q *keyQueue) {
 	defer c.mu.Unlock()
 	if q.callCount--; q.callCount == 0 {
 		delete(c.queues, q.id)
-		c.sharedPermits -= q.sharedPermits
+		c.sharedPermitsInUse -= q.borrowedSharedPermits
 	}
 }
 
@@ -242,14 +242,14 @@ func (c *callLimiter) lastOutcomes(q *keyQueue) (refusal, failure callOutcome) {
 	return q.lastRefusal, q.lastFailure
 }
 
-// trackGrants records the time of a successful call in the queue, and returns the outcome with at and keyWasGranted set.
+// trackGrants records the time of a successful call in the queue, and returns the outcome with at and keyGrantedDuringWait set.
 func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o.at = clock.Now(); o.err == nil {
-		q.lastGrantAt = o.at
+	if o.completedAt = clock.Now(); o.err == nil {
+		q.lastGrantAt = o.completedAt
 	}
-	o.keyWasGranted = q.lastGrantAt > k.startedAt
+	o.keyGrantedDuringWait = q.lastGrantAt > k.startedAt
 	return o
 }
 
@@ -268,8 +268,8 @@ func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutc
 
 func newKeyQueue(id queueID) *keyQueue {
 	initial, limit := id.kind.permits()
-	q := &keyQueue{id: id, takenPermits: make(chan struct{}, limit), withheldPermits: limit - initial}
-	for range q.withheldPermits {
+	q := &keyQueue{id: id, takenPermits: make(chan struct{}, limit), borrowablePermits: limit - initial}
+	for range q.borrowablePermits {
 		q.takenPermits <- struct{}{}
 	}
 	return q
@@ -277,8 +277,8 @@ func newKeyQueue(id queueID) *keyQueue {
 
 // addSharedPermitLocked lets one more call of this queue go to the sidecar, by releasing a withheld permit.
 func (q *keyQueue) addSharedPermitLocked() {
-	q.sharedPermits++
-	q.withheldPermits--
+	q.borrowedSharedPermits++
+	q.borrowablePermits--
 	<-q.takenPermits
 }
 

@@ -70,7 +70,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	runner := shardRunner{worker: w, work: work, tasks: map[int]*shardTask{}}
+	runner := shardRunner{worker: w, work: work, lastTaskByShard: map[int]*shardTask{}}
 	for ctx.Err() == nil {
 		if r, err := w.pollWithRetry(ctx, "Shards", requestTimeout, "", runner.runningTerms()...); err != nil {
 			cancel(err)
@@ -87,9 +87,9 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 // sidecar's responses.
 type shardRunner struct {
 	*worker
-	work         func(context.Context, Shard) error
-	tasks        map[int]*shardTask // the most recent task of each shard, by shard number
-	roundMonitor longRoundMonitor
+	work            func(context.Context, Shard) error
+	lastTaskByShard map[int]*shardTask // the most recent task of each shard, by shard number
+	roundMonitor    longRoundMonitor
 }
 
 // A shardTask is the work on one shard during one term. The shard's next task inherits backoff and failedAt.
@@ -102,7 +102,7 @@ type shardTask struct {
 }
 
 func (s *shardRunner) runningTasks() (tasks []*shardTask) {
-	for _, task := range s.tasks {
+	for _, task := range s.lastTaskByShard {
 		if !task.isDone.Load() {
 			tasks = append(tasks, task)
 		}
@@ -128,7 +128,7 @@ func (s *shardRunner) pollInterval() time.Duration {
 func (s *shardRunner) warnAboutLongRounds(r response) {
 	now := clock.Now()
 	var rounds []runningRound
-	for number, task := range s.tasks {
+	for number, task := range s.lastTaskByShard {
 		if start := task.roundStart.Load(); start != nil {
 			rounds = append(rounds, runningRound{number, now - *start})
 		}
@@ -159,10 +159,10 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	for number, g := range grants {
 		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), g, r.sentAt)
 		task := &shardTask{shard: Shard{t.newLease(s.lock, "", number, t.token), r.ShardCount, g.ShardSelector}}
-		if last := s.tasks[number]; last != nil {
+		if last := s.lastTaskByShard[number]; last != nil {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}
-		s.tasks[number] = task
+		s.lastTaskByShard[number] = task
 		mayStart := s.admitTerm(number, t)
 		go func() {
 			if mayStart {

@@ -100,8 +100,8 @@ func (c *Client) startRequest(ctx context.Context, r request) (*http.Response, e
 		if report.RunsOnce {
 			httpRequest.Header.Set(supervision.OnceHeader, "true")
 		}
-		if report.HasFailed.Load() {
-			httpRequest.Header.Set(supervision.FailedHeader, "true")
+		if report.LastStartFailed.Load() {
+			httpRequest.Header.Set(supervision.StartFailedHeader, "true")
 		}
 	}
 	httpResponse, err := transport.RoundTrip(httpRequest)

@@ -20,7 +20,7 @@ import (
 type localLockState struct {
 	// workerMutex is held by the worker that is using the lock, so that a second call fails with ErrNested.
 	workerMutex        sync.Mutex
-	lastTokens         map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
+	lastTokenByShard   map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
 	oldSidecarWarning  sync.Once
 	earlyReturnWarning sync.Once
 }
@@ -31,8 +31,8 @@ var localLockStates sync.Map
 // admitTerm records the term's fencing token, and reports whether work may start under it. Each token is admitted only
 // once: the resign request for a used token may still be in flight, and would release the lock while new work runs.
 func (c *localLockState) admitTerm(slot int, t *term) bool {
-	isNew := c.lastTokens[slot] != t.token
-	c.lastTokens[slot] = t.token
+	isNew := c.lastTokenByShard[slot] != t.token
+	c.lastTokenByShard[slot] = t.token
 	return isNew && t.check() == nil && t.ctx.Err() == nil
 }
 
@@ -49,7 +49,7 @@ type worker struct {
 
 // newWorker returns a worker that the caller must close, or ErrNested if this process already has one for the lock.
 func (c *Client) newWorker(lock string) (*worker, error) {
-	stored, _ := localLockStates.LoadOrStore(c.url+lockPath(lock), &localLockState{lastTokens: map[int]int64{}})
+	stored, _ := localLockStates.LoadOrStore(c.url+lockPath(lock), &localLockState{lastTokenByShard: map[int]int64{}})
 	state := stored.(*localLockState)
 	if !state.workerMutex.TryLock() {
 		return nil, fmt.Errorf("%w: this process already runs work for %s; do both in the same call", ErrNested, lock)

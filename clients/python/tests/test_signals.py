@@ -118,7 +118,7 @@ def test_error_during_the_wait_for_a_callback_does_not_release_early(locks, call
         signal.signal(signal.SIGUSR1, previous)
 
 
-@pytest.mark.parametrize("where", ["holdfast._clients._hold", "holdfast._term.Term.finish_blocking"])
+@pytest.mark.parametrize("where", ["holdfast._clients._hold_term", "holdfast._term.Term.finish_blocking"])
 @pytest.mark.parametrize("call", ["key", "keys", "once"])
 def test_error_just_before_or_after_the_block_releases_the_key(locks, monkeypatch, call, where):
     def fail_once(*_, **__):

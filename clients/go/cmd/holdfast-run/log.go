@@ -44,6 +44,6 @@ func (q logQueue) flush() {
 	q.tryEnqueue(func() { close(done) })
 	select {
 	case <-done:
-	case <-time.After(killMargin / 10):
+	case <-time.After(killMarginBeforeExpiry / 10):
 	}
 }

@@ -37,12 +37,12 @@ Runs PROGRAM only while this pod holds LOCK, with HOLDFAST_FENCING_TOKEN and HOL
 
 // The exit codes follow sysexits.h and timeout(1).
 const (
-	exitHeld        = 73
-	exitInterrupted = 75
-	exitOwnFailure  = 125
-	exitCannotStart = 126
-	exitNotFound    = 127
-	exitSignal      = 128
+	exitCodeKeyHeld           = 73
+	exitCodeInterrupted       = 75
+	exitCodeSupervisorFailure = 125
+	exitCodeCannotStart       = 126
+	exitCodeCommandNotFound   = 127
+	exitCodeSignalBase        = 128
 )
 
 // version is set by the linker in release builds.
@@ -83,7 +83,7 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 		fmt.Println(usage)
 		return 0, nil
 	case err != nil:
-		return exitOwnFailure, fmt.Errorf("%w\n%s", err, usage)
+		return exitCodeSupervisorFailure, fmt.Errorf("%w\n%s", err, usage)
 	case o.version:
 		fmt.Println("holdfast-run", version)
 		return 0, nil
@@ -96,9 +96,9 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 	path, err := exec.LookPath(o.command[0])
 	switch {
 	case errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist):
-		return exitNotFound, err
+		return exitCodeCommandNotFound, err
 	case err != nil:
-		return exitCannotStart, err
+		return exitCodeCannotStart, err
 	case o.liveAfter != nil:
 		return probeLiveness(o, path)
 	}
@@ -153,7 +153,7 @@ func parseOptions(arguments []string) (o options, err error) {
 	case o.grace < 0 || o.grace > maxGracePeriod:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar gives a validity of 10s at most")
 	}
-	// --no-wait implies --once. Otherwise a retry after an interrupted run could return exitHeld, which means that the
+	// --no-wait implies --once. Otherwise a retry after an interrupted run could return exitCodeKeyHeld, which means that the
 	// program never started.
 	o.once = o.once || o.noWait
 	o.command = flags.Args()[2:]
@@ -167,7 +167,7 @@ func installBinary(file string) (int, error) {
 		err = os.WriteFile(file, self, 0o755)
 	}
 	if err != nil {
-		return exitOwnFailure, fmt.Errorf("%w; name a file in a writable volume", err)
+		return exitCodeSupervisorFailure, fmt.Errorf("%w; name a file in a writable volume", err)
 	}
 	return 0, nil
 }

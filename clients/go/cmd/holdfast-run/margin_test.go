@@ -50,11 +50,11 @@ func measureKillDelay(b *testing.B, millicores int) time.Duration {
 		panic(http.ErrAbortHandler)
 	})
 	limitErr := os.WriteFile(group+"/cpu.cfs_quota_us", []byte(strconv.Itoa(100*millicores)), 0)
-	p.expectExit(run, exitInterrupted)
+	p.expectExit(run, exitCodeInterrupted)
 	steps, err := os.ReadFile(filepath.Join(p.dir, "steps"))
 	if err = errors.Join(err, limitErr); err != nil {
 		b.Fatal(err)
 	}
 	last, _ := strconv.ParseInt(slices.Max(strings.Fields(string(steps))), 10, 64)
-	return time.UnixMicro(last).Sub(time.UnixMilli(p.validUntilMs.Load())) + killMargin
+	return time.UnixMicro(last).Sub(time.UnixMilli(p.validUntilMs.Load())) + killMarginBeforeExpiry
 }

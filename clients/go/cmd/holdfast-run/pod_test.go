@@ -55,7 +55,7 @@ func newPod(t testing.TB) *pod {
 	p.url = server.URL
 	t.Cleanup(func() {
 		for _, key := range []string{"", "k"} {
-			for _, suffix := range []string{"", sharedFileSuffix, probeMarkerSuffix} {
+			for _, suffix := range []string{"", worldWritableFileSuffix, probeMarkerSuffix} {
 				os.Remove(statePath(p.url, "beat", key) + suffix)
 			}
 		}

@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// probeMarkerSuffix is appended to the state file's path to name the directory that markProbed creates.
+// probeMarkerSuffix is appended to the state file's path to name the directory that createProbeMarker creates.
 const probeMarkerSuffix = ".probed"
 
-// awaitState reads the supervisor's state file. It retries for half a second, because the first probe may run before
+// readStateWithRetry reads the supervisor's state file. It retries for half a second, because the first probe may run before
 // the supervisor has created the file.
-func awaitState(o options) (*supervisorState, error) {
+func readStateWithRetry(o options) (*supervisorState, error) {
 	var s *supervisorState
 	var err error
 	for range 25 {
@@ -34,20 +34,20 @@ func awaitState(o options) (*supervisorState, error) {
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }
 
-// markProbed records that a probe reads the state file. That suppresses the warning of warnIfNoReadinessProbe, and
+// createProbeMarker records that a probe reads the state file. That suppresses the warning of warnIfNoReadinessProbe, and
 // keeps removeOldJobStates from deleting the file.
-func markProbed(o options) {
+func createProbeMarker(o options) {
 	_ = os.Mkdir(o.statePath()+probeMarkerSuffix, 0o755)
 }
 
 // probeReadiness implements --ready. It fails if the program's last start failed, or if the program has not passed
 // appHealth by the end of the startup period.
 func probeReadiness(o options) (int, error) {
-	s, err := awaitState(o)
+	s, err := readStateWithRetry(o)
 	if err != nil {
 		return 1, err
 	}
-	markProbed(o)
+	createProbeMarker(o)
 	if s.IsLate {
 		return 1, errors.New("the program has not passed the lock's appHealth yet")
 	}
@@ -60,17 +60,17 @@ func probeReadiness(o options) (int, error) {
 // probeLiveness implements --live-after. It succeeds in a standby and until the program has run for that duration.
 // After that, it replaces this process with the check command.
 func probeLiveness(o options, check string) (int, error) {
-	s, err := awaitState(o)
+	s, err := readStateWithRetry(o)
 	if err != nil {
 		return 1, err
 	}
 	if s.IsJob {
-		markProbed(o)
+		createProbeMarker(o)
 	}
 	if s.StartedAt == 0 || clock.Now()-s.StartedAt < *o.liveAfter {
 		return 0, nil
 	}
-	return exitCannotStart, syscall.Exec(check, o.command, os.Environ())
+	return exitCodeCannotStart, syscall.Exec(check, o.command, os.Environ())
 }
 
 // warnIfNoReadinessProbe logs a warning if no --ready probe has run. The cluster's admission policy warns about that

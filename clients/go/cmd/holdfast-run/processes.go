@@ -25,9 +25,9 @@ type program struct {
 	pid        int // of the main process; 0 after it has exited, because the PID may be reused
 	status     syscall.WaitStatus
 	stopSignal syscall.Signal
-	// stopSignalSent holds the PIDs that have received the stop signal. Many programs skip their graceful shutdown if
+	// stopSignalSentByPID holds the PIDs that have received the stop signal. Many programs skip their graceful shutdown if
 	// they get it a second time.
-	stopSignalSent map[int]bool
+	stopSignalSentByPID map[int]bool
 }
 
 func startProgram(path string, command []string, stopSignal syscall.Signal) (*program, error) {
@@ -36,12 +36,12 @@ func startProgram(path string, command []string, stopSignal syscall.Signal) (*pr
 		Files: []uintptr{0, 1, 2},
 		Sys:   &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL},
 	})
-	return &program{pid: pid, stopSignal: stopSignal, stopSignalSent: map[int]bool{}}, err
+	return &program{pid: pid, stopSignal: stopSignal, stopSignalSentByPID: map[int]bool{}}, err
 }
 
 func (p *program) exitCode() int {
 	if p.status.Signaled() {
-		return exitSignal + int(p.status.Signal())
+		return exitCodeSignalBase + int(p.status.Signal())
 	}
 	return p.status.ExitStatus()
 }
@@ -56,7 +56,7 @@ func (p *program) reap() (hasReaped, areAllGone bool) {
 			return hasReaped, err == syscall.ECHILD
 		}
 		hasReaped = true
-		delete(p.stopSignalSent, pid)
+		delete(p.stopSignalSentByPID, pid)
 		if pid == p.pid {
 			p.pid, p.status = 0, status
 		}
@@ -79,7 +79,7 @@ func (p *program) signalMainProcess(signal syscall.Signal) {
 // if its workers got the signal directly.
 func (p *program) stopOrphans() {
 	for _, pid := range readProcessTree()[os.Getpid()] {
-		if !p.stopSignalSent[pid] {
+		if !p.stopSignalSentByPID[pid] {
 			p.signalProcess(pid, p.stopSignal)
 		}
 	}
@@ -88,7 +88,7 @@ func (p *program) stopOrphans() {
 // signalProcess sends a signal to one process, or to its children if it is su or runuser. A process that does not
 // handle a custom stop signal gets SIGTERM instead.
 func (p *program) signalProcess(pid int, signal syscall.Signal) {
-	p.stopSignalSent[pid] = p.stopSignalSent[pid] || signal == p.stopSignal
+	p.stopSignalSentByPID[pid] = p.stopSignalSentByPID[pid] || signal == p.stopSignal
 	if isSuOrRunuser(pid) {
 		if children := readProcessTree()[pid]; len(children) > 0 {
 			for _, child := range children {

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// killMargin is how long before the lease expires the program gets SIGKILL. BenchmarkLateKill measures how much of
+	// killMarginBeforeExpiry is how long before the lease expires the program gets SIGKILL. BenchmarkLateKill measures how much of
 	// it is lost to throttling under a CPU limit.
-	killMargin = time.Second
+	killMarginBeforeExpiry = time.Second
 
 	maxGracePeriod = 6 * time.Second
 	noDeadline     = time.Duration(math.MaxInt64)
@@ -31,13 +31,13 @@ func newStopSchedule(grace time.Duration) stopSchedule {
 // be due before the next renewal, by which time the validity has fallen to about 62% of its peak. The result is capped,
 // because a sidecar never grants more than ten seconds of validity, however long the lease is.
 func minValidityToStart(grace time.Duration) time.Duration {
-	return min((grace+killMargin+400*time.Millisecond)*100/62, 9700*time.Millisecond)
+	return min((grace+killMarginBeforeExpiry+400*time.Millisecond)*100/62, 9700*time.Millisecond)
 }
 
 // dueSignals reports whether SIGTERM and SIGKILL are due, and how long the caller may wait before calling it again. It
 // reports SIGTERM at most once, because many programs skip their graceful shutdown on a second one.
 func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
-	untilKill := min(validFor-killMargin, s.killAt-now)
+	untilKill := min(validFor-killMarginBeforeExpiry, s.killAt-now)
 	if !s.isStopping && (mustStop || untilKill <= s.grace) {
 		// Fix the SIGKILL time now. Otherwise, if renewals recover, a program that hangs during shutdown would keep the
 		// lock forever.

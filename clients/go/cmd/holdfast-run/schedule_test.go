@@ -38,7 +38,7 @@ func TestSilenceAtEveryPhaseOfRenewal(t *testing.T) {
 		lease, grace, from, silence := 15*time.Second+upTo(time.Minute), upTo(maxGracePeriod), upTo(30*time.Second), upTo(20*time.Second)
 		terminatedAt, killedAt, deadline := simulate(t, lease, grace, from, silence)
 		// A recovery after SIGTERM does not save the program.
-		if (silence > 10*time.Second || terminatedAt != 0) && (killedAt-terminatedAt != grace || killedAt > deadline-killMargin || terminatedAt < from) {
+		if (silence > 10*time.Second || terminatedAt != 0) && (killedAt-terminatedAt != grace || killedAt > deadline-killMarginBeforeExpiry || terminatedAt < from) {
 			t.Fatalf("lease %v, grace %v, silent at %v for %v: SIGTERM at %v, SIGKILL at %v", lease, grace, from, silence, terminatedAt, killedAt)
 		}
 		if at, _, _ := simulate(t, 10*time.Second, 2*time.Second, from, 2*time.Second); at != 0 {
@@ -54,7 +54,7 @@ func TestSilenceAtEveryPhaseOfRenewal(t *testing.T) {
 
 func TestHandOverLeavesTheRestOfThePromise(t *testing.T) {
 	plan := newStopSchedule(time.Second)
-	if terminate, kill, wait := plan.dueSignals(0, 8*time.Second, true); !terminate || kill || wait != 8*time.Second-killMargin {
+	if terminate, kill, wait := plan.dueSignals(0, 8*time.Second, true); !terminate || kill || wait != 8*time.Second-killMarginBeforeExpiry {
 		t.Error(terminate, kill, wait)
 	}
 }
@@ -62,10 +62,10 @@ func TestHandOverLeavesTheRestOfThePromise(t *testing.T) {
 func TestEndingPodHasTimeWhileRenewalsSucceed(t *testing.T) {
 	plan := newStopSchedule(time.Second)
 	plan.onPodTermination()
-	if terminate, kill, _ := plan.dueSignals(time.Hour, killMargin+1, true); terminate || kill {
+	if terminate, kill, _ := plan.dueSignals(time.Hour, killMarginBeforeExpiry+1, true); terminate || kill {
 		t.Error(terminate, kill)
 	}
-	if _, kill, _ := plan.dueSignals(time.Hour, killMargin, true); !kill {
+	if _, kill, _ := plan.dueSignals(time.Hour, killMarginBeforeExpiry, true); !kill {
 		t.Error("no SIGKILL")
 	}
 }

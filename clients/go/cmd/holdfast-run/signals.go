@@ -16,14 +16,14 @@ import (
 // sigRTMin is SIGRTMIN as programs see it. The C library reserves the kernel's first two real-time signals, 32 and 33.
 const sigRTMin = 34
 
-var stopSignals = map[string]syscall.Signal{
+var stopSignalsByName = map[string]syscall.Signal{
 	"HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT, "USR1": syscall.SIGUSR1, "USR2": syscall.SIGUSR2,
 	"TERM": syscall.SIGTERM, "WINCH": syscall.SIGWINCH, "PWR": syscall.SIGPWR, "RTMIN+3": sigRTMin + 3,
 }
 
 // parseSignal parses a signal name or number in the syntax of a Dockerfile's STOPSIGNAL.
 func parseSignal(text string) (syscall.Signal, error) {
-	for name, signal := range stopSignals {
+	for name, signal := range stopSignalsByName {
 		if strings.TrimPrefix(strings.ToUpper(text), "SIG") == name || text == strconv.Itoa(int(signal)) {
 			return signal, nil
 		}
@@ -32,7 +32,7 @@ func parseSignal(text string) (syscall.Signal, error) {
 }
 
 func signalName(signal syscall.Signal) string {
-	for name, known := range stopSignals {
+	for name, known := range stopSignalsByName {
 		if known == signal {
 			return "SIG" + name
 		}

@@ -42,7 +42,7 @@ func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 					run.Env = append(run.Env, "SERVER="+serverScript)
 					p.start(run, "working")
 					if event == "end" {
-						_ = run.Process.Signal(stopSignals[name])
+						_ = run.Process.Signal(stopSignalsByName[name])
 					} else {
 						p.isHandingOver.Store(true)
 					}
@@ -69,7 +69,7 @@ func TestStandbyEndsOnTheStopSignalOrNamesTheOption(t *testing.T) {
 	_ = os.Truncate(filepath.Join(p.dir, "log"), 0)
 	run = p.start(p.scriptCommand("work", "--stop-signal=SIGWINCH"), "waiting")
 	_ = run.Process.Signal(syscall.SIGWINCH)
-	p.expectExit(run, exitSignal+int(syscall.SIGWINCH))
+	p.expectExit(run, exitCodeSignalBase+int(syscall.SIGWINCH))
 	p.expectStarts(0)
 }
 

@@ -47,14 +47,14 @@ func (o options) statePath() string {
 	return statePath(os.Getenv("HOLDFAST_URL"), o.lock, o.key)
 }
 
-// sharedFileSuffix names a second, world-writable state file. A supervisor writes to it if the primary file belongs to
+// worldWritableFileSuffix names a second, world-writable state file. A supervisor writes to it if the primary file belongs to
 // another user, because only the owner could replace that file.
-const sharedFileSuffix = ".shared"
+const worldWritableFileSuffix = ".shared"
 
 // readState reads the primary or the shared state file, whichever was written last.
 func readState(o options) (*supervisorState, error) {
 	s, savedAt, err := readStateFile(o.statePath())
-	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + sharedFileSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
+	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + worldWritableFileSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
 		return shared, nil
 	}
 	return s, err
@@ -100,7 +100,7 @@ func lockAndLoadState(o options) (*supervisorState, error) {
 	}
 	s.IsJob = o.keepFor != nil
 	if s.lockFile, s.file = lock, lock; isReadOnly {
-		path += sharedFileSuffix
+		path += worldWritableFileSuffix
 		s.file, err = openOrCreate(path, 0o666)
 	}
 	if err == nil {
@@ -121,7 +121,7 @@ func removeOldJobStates() {
 			continue
 		}
 		s, _, err := readStateFile(path)
-		if _, markerErr := os.Lstat(strings.TrimSuffix(path, sharedFileSuffix) + probeMarkerSuffix); err == nil && s.IsJob && s.StartedAt == 0 && markerErr != nil {
+		if _, markerErr := os.Lstat(strings.TrimSuffix(path, worldWritableFileSuffix) + probeMarkerSuffix); err == nil && s.IsJob && s.StartedAt == 0 && markerErr != nil {
 			_ = os.Remove(path) // This fails for another user's file, which is then kept.
 		}
 	}

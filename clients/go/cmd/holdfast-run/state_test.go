@@ -69,7 +69,7 @@ func TestRunningSupervisorExcludesEachUser(t *testing.T) {
 			released := p.openStateAsOldRelease(0o644)
 			p.start(p.commandAsUser(user, "beat -- sleep 60"), "has started")
 			for _, second := range []uint32{root, alice, bob} {
-				p.expectExit(p.commandAsUser(second, "--once beat -- true"), exitOwnFailure)
+				p.expectExit(p.commandAsUser(second, "--once beat -- true"), exitCodeSupervisorFailure)
 			}
 			if refusals := strings.Count(p.log(), "another holdfast-run"); refusals != 3 {
 				t.Errorf("want 3 refusals:\n%s", p.log())
@@ -86,7 +86,7 @@ func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) 
 	released := p.openStateAsOldRelease(0o644)
 	_, _ = released.WriteString(`{"Token":7,"StartedAt":0,"IsStarting":true,"HasFailed":false,"WasKilled":false}`)
 	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_EX)
-	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitOwnFailure)
+	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitCodeSupervisorFailure)
 	p.awaitLog("another holdfast-run")
 
 	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_UN)
@@ -100,7 +100,7 @@ func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) 
 func TestUnreadableStateIsBlamedOnItsOwner(t *testing.T) {
 	p := newPodWithUsers(t)
 	p.openStateAsOldRelease(0o600)
-	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitOwnFailure)
+	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitCodeSupervisorFailure)
 	p.expectExit(p.commandAsUser(alice, "--ready beat"), 1)
 	if strings.Count(p.log(), "belongs to user 0 and has the mode 0600, and this is user 1001") != 2 {
 		t.Errorf("want the cause twice:\n%s", p.log())

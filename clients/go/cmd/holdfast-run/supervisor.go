@@ -23,10 +23,10 @@ import (
 const (
 	// startupPeriod is how long the program must run for its start to count as successful.
 	startupPeriod = 10 * time.Second
-	// minValidityTimeout is how long to wait for renewals to raise the validity to minValidityToStart.
-	minValidityTimeout = 5 * time.Second
-	// watchInterval is the longest time between two checks of the lease while the program runs.
-	watchInterval = 100 * time.Millisecond
+	// validityWaitTimeout is how long to wait for renewals to raise the validity to minValidityToStart.
+	validityWaitTimeout = 5 * time.Second
+	// leaseCheckInterval is the longest time between two checks of the lease while the program runs.
+	leaseCheckInterval = 100 * time.Millisecond
 	// killTimeout is how long processes may survive SIGKILL before killAll reports them.
 	killTimeout = 10 * time.Second
 )
@@ -45,22 +45,22 @@ type supervisor struct {
 	state       *supervisorState
 	report      supervision.Report
 	// abort exits the process without releasing the lock.
-	abort        func(int, error)
-	terminations chan os.Signal
-	forwarded    chan os.Signal
+	abort                func(int, error)
+	receivedTerminations chan os.Signal
+	signalsToForward     chan os.Signal
 	// programMutex is held while the program runs, so that the standby goroutines neither reap its processes nor log
 	// its forwarded signals as ignored.
 	programMutex sync.Mutex
 }
 
 func supervise(o options, programPath string, abort func(int, error)) (int, error) {
-	s := &supervisor{options: o, programPath: programPath, abort: abort, terminations: make(chan os.Signal, 4), forwarded: make(chan os.Signal, 16)}
+	s := &supervisor{options: o, programPath: programPath, abort: abort, receivedTerminations: make(chan os.Signal, 4), signalsToForward: make(chan os.Signal, 16)}
 	s.report.RunsOnce = o.once
 	terminations := append(slices.Clone(terminationSignals), o.stopSignal)
 	forwarded := slices.DeleteFunc(slices.Clone(forwardedSignals), func(other os.Signal) bool { return other == o.stopSignal })
-	signal.Notify(s.terminations, terminations...)
+	signal.Notify(s.receivedTerminations, terminations...)
 	ctx, _ := signal.NotifyContext(supervision.NewContext(context.Background(), &s.report), terminations...)
-	signal.Notify(s.forwarded, forwarded...)
+	signal.Notify(s.signalsToForward, forwarded...)
 	// Catch and discard these signals. SIGTSTP (Ctrl-Z) would suspend the supervisor but not the program. signal.Ignore
 	// is unsuitable, because the program would inherit the ignored disposition.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGTSTP)
@@ -69,9 +69,9 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		err = becomeSubreaper()
 	}
 	if o.noWait && errors.Is(err, errSecondSupervisor) {
-		return exitHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSecondSupervisor, o.key, o.lock)
+		return exitCodeKeyHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSecondSupervisor, o.key, o.lock)
 	} else if err != nil {
-		return exitOwnFailure, err
+		return exitCodeSupervisorFailure, err
 	}
 	if o.keepFor != nil {
 		removeOldJobStates()
@@ -84,7 +84,7 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 	ignored := make(chan os.Signal, 1)
 	signal.Notify(ignored, forwarded...)
 	go s.logIgnoredSignals(ignored)
-	for len(s.terminations) == 0 {
+	for len(s.receivedTerminations) == 0 {
 		if !o.noWait {
 			log.Printf("waiting for the lock %s", o.lock)
 		}
@@ -93,21 +93,21 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		case result != nil && !result.isInterrupted:
 			return result.code, nil
 		case result != nil && (o.once || result.isPodTerminating):
-			return exitInterrupted, nil
+			return exitCodeInterrupted, nil
 		case errors.Is(err, supervision.ErrSeveralHolders):
-			return exitOwnFailure, fmt.Errorf("--keep-for needs a lock with holders: 1, but %s allows several holders, so the program could run in several pods; give the program a separate lock", o.lock)
+			return exitCodeSupervisorFailure, fmt.Errorf("--keep-for needs a lock with holders: 1, but %s allows several holders, so the program could run in several pods; give the program a separate lock", o.lock)
 		case errors.Is(err, holdfast.ErrRefused):
-			return exitOwnFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
+			return exitCodeSupervisorFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
 		case o.noWait && errors.Is(err, holdfast.ErrHeld):
-			return exitHeld, fmt.Errorf("the program does not start, because another caller holds the key %s of %s", o.key, o.lock)
+			return exitCodeKeyHeld, fmt.Errorf("the program does not start, because another caller holds the key %s of %s", o.key, o.lock)
 		case o.noWait && ctx.Err() == nil:
-			return exitOwnFailure, err // If err is nil, the reason why the program did not start was logged.
+			return exitCodeSupervisorFailure, err // If err is nil, the reason why the program did not start was logged.
 		case errors.Is(err, holdfast.ErrUnavailable):
 			log.Print(err)
 		}
 	}
 	// Never exit with 0 here, or a Kubernetes Job would count as complete although the program has not finished.
-	return exitSignal + int((<-s.terminations).(syscall.Signal)), nil
+	return exitCodeSignalBase + int((<-s.receivedTerminations).(syscall.Signal)), nil
 }
 
 // reapInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the orphans
@@ -154,13 +154,13 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 			s.state.WasKilled = false
 			r = s.runProgram(ctx, lease)
 		}
-		s.updateReport()
+		s.copyStateToReport()
 		if s.keepFor != nil && (r == nil || r.code != 0 || r.isInterrupted || r.isPodTerminating) {
 			return errJobIncomplete
 		}
 		return nil
 	}
-	s.updateReport()
+	s.copyStateToReport()
 	switch {
 	case s.key == "":
 		err = holdfast.New().Lead(ctx, s.lock, work)
@@ -178,15 +178,15 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	return r, err
 }
 
-// updateReport copies the saved outcome of the last run to the report that the client sends to the sidecar.
-func (s *supervisor) updateReport() {
+// copyStateToReport copies the saved outcome of the last run to the report that the client sends to the sidecar.
+func (s *supervisor) copyStateToReport() {
 	s.report.WasKilled.Store(s.state.WasKilled)
-	s.report.HasFailed.Store(s.state.HasFailed)
+	s.report.LastStartFailed.Store(s.state.HasFailed)
 }
 
 func (s *supervisor) saveStateOrAbort() {
 	if err := s.state.save(); err != nil {
-		s.abort(exitOwnFailure, err)
+		s.abort(exitCodeSupervisorFailure, err)
 	}
 }
 
@@ -204,10 +204,10 @@ func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runR
 	s.saveStateOrAbort()
 	_ = os.Setenv("HOLDFAST_FENCING_TOKEN", strconv.FormatInt(lease.FencingToken(), 10))
 	_ = os.Setenv("HOLDFAST_SLOT", strconv.Itoa(lease.Slot()))
-	for len(s.forwarded) > 0 { // Discard signals that arrived before this run.
-		<-s.forwarded
+	for len(s.signalsToForward) > 0 { // Discard signals that arrived before this run.
+		<-s.signalsToForward
 	}
-	r := runResult{code: exitCannotStart}
+	r := runResult{code: exitCodeCannotStart}
 	if p, err := startProgram(s.programPath, s.command, s.stopSignal); err != nil {
 		log.Printf("%s cannot start: %v", s.programPath, err)
 	} else {
@@ -226,11 +226,11 @@ func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runR
 
 // awaitMinValidity waits until the lease has enough validity to start the program, and reports whether it has.
 func (s *supervisor) awaitMinValidity(ctx context.Context, lease holdfast.Lease) bool {
-	for startedAt := time.Now(); ctx.Err() == nil && len(s.terminations) == 0; time.Sleep(watchInterval / 4) {
+	for startedAt := time.Now(); ctx.Err() == nil && len(s.receivedTerminations) == 0; time.Sleep(leaseCheckInterval / 4) {
 		if lease.ValidFor() >= minValidityToStart(s.grace) {
 			return true
 		}
-		if time.Since(startedAt) > minValidityTimeout {
+		if time.Since(startedAt) > validityWaitTimeout {
 			log.Printf("the program does not start, because the lease is too short for --grace %v; raise leaseDuration, or lower --grace", s.grace)
 			s.state.HasFailed = true
 			break
@@ -284,13 +284,13 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 		}
 		select {
 		// Wake up regularly, because timers stop while the host is suspended.
-		case <-time.After(min(wait, watchInterval)):
+		case <-time.After(min(wait, leaseCheckInterval)):
 		case <-children:
 		case <-termEnded:
 			termEnded = nil
-		case other := <-s.forwarded:
+		case other := <-s.signalsToForward:
 			p.signalMainProcess(other.(syscall.Signal))
-		case termination := <-s.terminations:
+		case termination := <-s.receivedTerminations:
 			r.isPodTerminating = true
 			schedule.onPodTermination()
 			if !r.isInterrupted {
@@ -299,16 +299,16 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 		}
 	}
 	r.code = p.exitCode()
-	r.wasKilled = r.wasKilled || r.code == exitSignal+int(syscall.SIGKILL)
+	r.wasKilled = r.wasKilled || r.code == exitCodeSignalBase+int(syscall.SIGKILL)
 	return r
 }
 
 // updateStartupState is called once the startup period has passed, and marks the start as successful. If appHealth has
 // not passed yet, it makes the readiness probe fail instead, so that a release that hangs stops its rollout.
 func (s *supervisor) updateStartupState() {
-	if !s.report.AwaitsHealth.Load() {
+	if !s.report.AwaitsFirstHealthPass.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
-		s.updateReport()
+		s.copyStateToReport()
 		s.saveStateOrAbort()
 	} else if !s.state.IsLate {
 		s.state.IsLate = true
@@ -330,7 +330,7 @@ func (s *supervisor) killAll(p *program) {
 	for areAllGone := false; !areAllGone; _, areAllGone = p.reap() {
 		if isRefused := p.kill(); isRefused || time.Since(startedAt) > killTimeout {
 			if os.Getpid() == 1 { // When PID 1 exits, the kernel kills all other processes of the container.
-				s.abort(exitOwnFailure, errors.New("a process is left after SIGKILL, so the container ends"))
+				s.abort(exitCodeSupervisorFailure, errors.New("a process is left after SIGKILL, so the container ends"))
 			}
 			log.Print("a process is left after SIGKILL; run the program as the same user, or holdfast-run as process 1")
 			retryDelay = time.Second

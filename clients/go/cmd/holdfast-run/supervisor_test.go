@@ -47,7 +47,7 @@ func TestProgramIsGoneBeforeTheLeaseEnds(t *testing.T) {
 					t.Errorf("the program outlived its lease by %d ms", late)
 				}
 				p.awaitLog("terminated")
-				p.expectExit(run, exitInterrupted)
+				p.expectExit(run, exitCodeInterrupted)
 				p.expectRelease(release)
 			})
 		}
@@ -55,7 +55,7 @@ func TestProgramIsGoneBeforeTheLeaseEnds(t *testing.T) {
 }
 
 func TestSlowResponsesCountFromTheirRequests(t *testing.T) {
-	for delay, code := range map[time.Duration]int{1100 * time.Millisecond: 0, 2500 * time.Millisecond: exitInterrupted} {
+	for delay, code := range map[time.Duration]int{1100 * time.Millisecond: 0, 2500 * time.Millisecond: exitCodeInterrupted} {
 		t.Run(delay.String(), func(t *testing.T) {
 			p := newPod(t)
 			p.validForMs.Store(5000)
@@ -101,7 +101,7 @@ func TestDaemonsEndBeforeTheRelease(t *testing.T) {
 			p := newPod(t)
 			run := p.start(p.scriptCommand(`trap 'exit 0' TERM; (setsid bash -c "`+daemon+`" &); work >/dev/null`, "--once"), "working")
 			p.isHandingOver.Store(true)
-			p.expectExit(run, exitInterrupted)
+			p.expectExit(run, exitCodeInterrupted)
 			p.expectRelease(release)
 		})
 	}
@@ -122,7 +122,7 @@ func TestConstantForkingWithAFullLogPipe(t *testing.T) {
 	run.Stderr = pipe
 	p.start(run, "working")
 	p.isHandingOver.Store(true)
-	p.expectExit(run, exitInterrupted)
+	p.expectExit(run, exitCodeInterrupted)
 	p.expectRelease(killed)
 }
 
@@ -153,7 +153,7 @@ func TestStandbyEndsOnASignalAndStartsNothing(t *testing.T) {
 				_ = run.Process.Signal(syscall.SIGHUP)
 				_ = run.Process.Signal(signal)
 				time.AfterFunc(time.Second, func() { close(granted) })
-				p.expectExit(run, exitSignal+int(signal.(syscall.Signal)))
+				p.expectExit(run, exitCodeSignalBase+int(signal.(syscall.Signal)))
 				p.expectStarts(0)
 			})
 		}
@@ -210,7 +210,7 @@ func TestExitCodes(t *testing.T) {
 
 func TestKeepForRefusesALockWithSeveralHolders(t *testing.T) {
 	p := newPod(t)
-	p.expectExit(p.scriptCommand("true", "--key", "k", "--keep-for", "1h"), exitOwnFailure)
+	p.expectExit(p.scriptCommand("true", "--key", "k", "--keep-for", "1h"), exitCodeSupervisorFailure)
 	p.expectStarts(0)
 	p.expectRelease("true")
 	if log := p.log(); !strings.Contains(log, "--keep-for needs a lock with holders: 1") || strings.Contains(log, "mode Leader") {
@@ -223,12 +223,12 @@ func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
 		p := newPod(t)
 		run := p.start(p.scriptCommand("work", "--key", "k", "--no-wait"), "working")
 		p.isHandingOver.Store(true)
-		p.expectExit(run, exitInterrupted)
+		p.expectExit(run, exitCodeInterrupted)
 	})
 	t.Run("unavailable", func(t *testing.T) {
 		p := newPod(t)
 		p.injectSidecarFault(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-		p.expectExit(p.scriptCommand("work", "--key", "k", "--no-wait"), exitOwnFailure)
+		p.expectExit(p.scriptCommand("work", "--key", "k", "--no-wait"), exitCodeSupervisorFailure)
 		p.awaitLog("the sidecar is unavailable")
 	})
 }
@@ -236,7 +236,7 @@ func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
 func TestSecondSupervisorIsRefused(t *testing.T) {
 	p := newPod(t)
 	p.start(p.scriptCommand("work"), "working")
-	p.expectExit(p.scriptCommand("work"), exitOwnFailure)
+	p.expectExit(p.scriptCommand("work"), exitCodeSupervisorFailure)
 	p.awaitLog("its own lock or key")
 }
 
@@ -282,7 +282,7 @@ func TestChildThatCannotBeSignalledEndsTheContainer(t *testing.T) {
 	run.Path, run.Err = exec.LookPath("unshare")
 	p.start(run, "working")
 	p.token.Store(8)
-	p.expectExit(run, exitOwnFailure)
+	p.expectExit(run, exitCodeSupervisorFailure)
 	if p.isProgramAlive() || len(p.releases) > 0 {
 		t.Errorf("the child lives, or the lock was released:\n%s", p.log())
 	}

@@ -16,9 +16,9 @@ const Header = "Holdfast-Supervisor"
 // not mistaken for stalled work.
 const OnceHeader = "Holdfast-Once"
 
-// FailedHeader is the HTTP header that tells the sidecar that the program's last start failed, so that other pods get
+// StartFailedHeader is the HTTP header that tells the sidecar that the program's last start failed, so that other pods get
 // priority.
-const FailedHeader = "Holdfast-Failed"
+const StartFailedHeader = "Holdfast-Failed"
 
 // ErrSeveralHolders is wrapped by the error that Client.Once returns for a lock that allows several holders.
 var ErrSeveralHolders = errors.New("once needs a lock with holders: 1")
@@ -31,12 +31,12 @@ type Report struct {
 	// WasKilled means that the program got SIGKILL. Its requests to other servers may still be running, so the next
 	// holder waits for lockDelay.
 	WasKilled atomic.Bool
-	// HasFailed means that the program's last start failed, so other pods get priority.
-	HasFailed atomic.Bool
+	// LastStartFailed means that the program's last start failed, so other pods get priority.
+	LastStartFailed atomic.Bool
 
 	// The client updates these fields from each sidecar response.
-	AwaitsHealth atomic.Bool // The program has not passed the lock's appHealth check yet.
-	IsUnhealthy  atomic.Bool // The lock is being handed over because the appHealth check fails.
+	AwaitsFirstHealthPass atomic.Bool // The program has not passed the lock's appHealth check yet.
+	IsUnhealthy           atomic.Bool // The lock is being handed over because the appHealth check fails.
 }
 
 // HeaderValue returns the value of [Header].

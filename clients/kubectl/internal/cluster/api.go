@@ -26,9 +26,9 @@ const (
 // Object is an untyped JSON object, such as a Kubernetes manifest or a patch.
 type Object = map[string]any
 
-// LabelledPods lists the pods that request sidecar injection with InjectLabel. The label selector narrows the list, and
+// PodsWithInjectLabel lists the pods that request sidecar injection with InjectLabel. The label selector narrows the list, and
 // may be empty.
-func (a API) LabelledPods(scope Scope, selector string) ([]Pod, error) {
+func (a API) PodsWithInjectLabel(scope Scope, selector string) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{labels: strings.TrimSuffix(InjectLabel+"=true,"+selector, ",")})
 }
 
@@ -60,7 +60,7 @@ func (a API) KubeletVersions() (map[string]string, error) {
 // RereadPod returns the current state of a pod, or ErrPodGone. Like the calls that change pods, it still works after
 // the user has interrupted the command.
 func (a API) RereadPod(pod Pod) (Pod, error) {
-	current, err := doRequest[Pod](a.withGracePeriod(), a.newObjectRequest(http.MethodGet, coreAPIPath, "pods", pod.Metadata))
+	current, err := doRequest[Pod](a.withCleanupGracePeriod(), a.newObjectRequest(http.MethodGet, coreAPIPath, "pods", pod.Metadata))
 	switch {
 	case isPodGone(err, pod.Metadata):
 		return Pod{}, ErrPodGone
@@ -84,7 +84,7 @@ type PodEvent struct {
 // SidecarWarnings lists the Events of type Warning about a pod's sidecar.
 func (a API) SidecarWarnings(pod Pod) ([]PodEvent, error) {
 	selector := "type=Warning,involvedObject.uid=" + pod.Metadata.UID + ",involvedObject.fieldPath=spec.initContainers{" + SidecarName + "}"
-	return list[PodEvent](a.withGracePeriod(), coreAPIPath, Scope{Namespace: pod.Metadata.Namespace}, "events", listOptions{fields: selector})
+	return list[PodEvent](a.withCleanupGracePeriod(), coreAPIPath, Scope{Namespace: pod.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 
 // SetSidecarImage patches the sidecar's image. It returns ErrPodChanged if the pod has changed since it was read.
@@ -92,7 +92,7 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
 		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
-		patch = append(patch, cannotResumePatch(pod, image)...)
+		patch = append(patch, cannotResumeAnnotationPatch(pod, image)...)
 	}
 	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
 }
@@ -100,19 +100,19 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 // A TargetImage is the image that an upgrade gives to a pod's sidecar.
 type TargetImage struct {
 	Name string
-	// CannotResume is whether the image is unable to resume saved leases. The running sidecar is then told to hand its
+	// CannotResumeLeases is whether the image is unable to resume saved leases. The running sidecar is then told to hand its
 	// leases over, because they would otherwise have no holder until they expire.
-	CannotResume bool
+	CannotResumeLeases bool
 }
 
-// cannotResumePatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume. An
+// cannotResumeAnnotationPatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume. An
 // annotation from an earlier upgrade must be removed, because its tag may point to another image by now.
-func cannotResumePatch(pod Pod, image TargetImage) []Object {
+func cannotResumeAnnotationPatch(pod Pod, image TargetImage) []Object {
 	const annotation = "holdfast.dev/cannot-resume"
 	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
 	_, isSet := pod.Metadata.Annotations[annotation]
 	switch {
-	case image.CannotResume:
+	case image.CannotResumeLeases:
 		return []Object{{"op": "add", "path": path, "value": image.Name}}
 	case isSet:
 		return []Object{{"op": "remove", "path": path}}
@@ -158,7 +158,7 @@ func mutate[T any](a API, request *rest.Request, contentType string, body any, d
 	if dryRun {
 		return doRequestWithBody[T](a, request.Param("dryRun", "All"), contentType, body)
 	}
-	return doRequestWithBody[T](a.withGracePeriod(), request, contentType, body)
+	return doRequestWithBody[T](a.withCleanupGracePeriod(), request, contentType, body)
 }
 
 // CreatePod creates a pod, and returns it with the changes of the admission webhooks.
@@ -178,7 +178,7 @@ func (a API) DeletePod(pod Pod) error {
 // DeletePodByName deletes a pod if it exists, and does not wait for it to terminate.
 func (a API) DeletePodByName(namespace, name string) error {
 	pod := Metadata{Namespace: namespace, Name: name}
-	if _, err := doRequest[any](a.withGracePeriod(), a.newObjectRequest(http.MethodDelete, coreAPIPath, "pods", pod)); !isPodGone(err, pod) {
+	if _, err := doRequest[any](a.withCleanupGracePeriod(), a.newObjectRequest(http.MethodDelete, coreAPIPath, "pods", pod)); !isPodGone(err, pod) {
 		return err
 	}
 	return nil

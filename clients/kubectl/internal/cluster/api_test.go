@@ -14,10 +14,10 @@ func TestOnlyAnImageThatCannotResumeIsNamedInThePod(t *testing.T) {
 		want  []Object
 	}{
 		"resumes":        {Pod{}, TargetImage{Name: "v2"}, nil},
-		"cannot resume":  {annotated, TargetImage{Name: "v0", CannotResume: true}, []Object{{"op": "add", "path": path, "value": "v0"}}},
+		"cannot resume":  {annotated, TargetImage{Name: "v0", CannotResumeLeases: true}, []Object{{"op": "add", "path": path, "value": "v0"}}},
 		"resumes by now": {annotated, TargetImage{Name: "latest"}, []Object{{"op": "remove", "path": path}}},
 	} {
-		if got := cannotResumePatch(test.pod, test.image); !reflect.DeepEqual(got, test.want) {
+		if got := cannotResumeAnnotationPatch(test.pod, test.image); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}

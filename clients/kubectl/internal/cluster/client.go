@@ -92,9 +92,9 @@ func (a API) Interrupted() error {
 	return nil
 }
 
-// withGracePeriod returns a copy of the client whose requests outlive an interrupt by cleanupGracePeriod. It is for
+// withCleanupGracePeriod returns a copy of the client whose requests outlive an interrupt by cleanupGracePeriod. It is for
 // requests that complete or undo a change.
-func (a API) withGracePeriod() API {
+func (a API) withCleanupGracePeriod() API {
 	a.interruptGracePeriod = cleanupGracePeriod
 	return a
 }

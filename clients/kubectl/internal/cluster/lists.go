@@ -49,9 +49,9 @@ func (a API) AllPods(scope Scope) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{})
 }
 
-// UnlabelledPods lists the pods that name a lock in their annotation, but lack InjectLabel. Most pods of a cluster use
+// PodsMissingInjectLabel lists the pods that name a lock in their annotation, but lack InjectLabel. Most pods of a cluster use
 // no lock, so it lists only metadata first, and fetches whole pods only from the namespaces that have such a pod.
-func (a API) UnlabelledPods(scope Scope) (found []Pod, err error) {
+func (a API) PodsMissingInjectLabel(scope Scope) (found []Pod, err error) {
 	const unlabelled = InjectLabel + "!=true"
 	hasNoLock := func(pod Pod) bool { return len(pod.LockNames()) == 0 }
 	podMetadata, err := list[Pod](a, coreAPIPath, scope, "pods", listOptions{labels: unlabelled, onlyMetadata: true})
@@ -70,9 +70,9 @@ func (a API) NodeSets(scope Scope) ([]NodeSet, error) {
 	return list[NodeSet](a, holdfastAPIPath, scope, "redisnodesets", listOptions{})
 }
 
-// ClusterNodeSets lists the default RedisNodeSet, which is named "cluster", if it exists.
-func (a API) ClusterNodeSets() ([]NodeSet, error) {
-	return listOperatorObjects[NodeSet](a, holdfastAPIPath, "redisnodesets", listOptions{fields: "metadata.name=" + ClusterNodeSetName})
+// DefaultNodeSets lists the default RedisNodeSet, which is named "cluster", if it exists.
+func (a API) DefaultNodeSets() ([]NodeSet, error) {
+	return listOperatorObjects[NodeSet](a, holdfastAPIPath, "redisnodesets", listOptions{fields: "metadata.name=" + DefaultNodeSetName})
 }
 
 // OperatorLeases returns the operator's leader election Lease, if there is one. Uninstalling leaves a Lease behind, so

@@ -67,9 +67,9 @@ type Term struct {
 	Since        time.Time `json:"since"`
 	// Until is the end of the term, or nil while the pod still holds the lock.
 	Until *time.Time `json:"until,omitempty"`
-	// Ended is why the term ended, such as HandedOver. Newer operators may write other values.
-	Ended   TermEndReason `json:"ended,omitempty"`
-	Message string        `json:"message,omitempty"`
+	// EndReason is why the term ended, such as HandedOver. Newer operators may write other values.
+	EndReason TermEndReason `json:"ended,omitempty"`
+	Message   string        `json:"message,omitempty"`
 }
 
 // SlotNumber returns the slot or shard number, or 0 if the lock allows only one holder.
@@ -159,9 +159,9 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsPolling reports whether a pod counts as idle until its application polls the sidecar for this lock.
-func (l Lock) ExpectsPolling() bool {
-	return !l.IsExposed() && !l.Spec.KeepIdleHolder
+// ExpectsAppToPoll reports whether a pod counts as idle until its application polls the sidecar for this lock.
+func (l Lock) ExpectsAppToPoll() bool {
+	return !l.HasServiceOrReadinessGate() && !l.Spec.KeepIdleHolder
 }
 
 // IsMutex reports whether the lock has mode Mutex, in which applications acquire individual keys.
@@ -175,8 +175,8 @@ func (l Lock) LeaseDuration() time.Duration {
 	return lease
 }
 
-// IsExposed reports whether the lock has a Service or a readiness gate. Clients then reach the holder through a
+// HasServiceOrReadinessGate reports whether the lock has a Service or a readiness gate. Clients then reach the holder through a
 // Service, and so only while it is Ready.
-func (l Lock) IsExposed() bool {
+func (l Lock) HasServiceOrReadinessGate() bool {
 	return l.Spec.Exposure.Service != nil || l.Spec.Exposure.ReadinessGate == "Holder"
 }

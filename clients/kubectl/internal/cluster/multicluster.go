@@ -83,9 +83,9 @@ func (l Lock) clusterNamesMatching(keep func(ClusterStatus) bool) (names []strin
 	return names
 }
 
-// FreeSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history, because
+// UnheldSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history, because
 // the Held condition stays False when another cluster's term ends.
-func (l Lock) FreeSince() time.Time {
+func (l Lock) UnheldSince() time.Time {
 	since := l.Condition("Held").LastTransitionTime
 	for _, term := range l.Status.History {
 		if l.IsMultiCluster() && term.Until != nil && term.Until.After(since) {

@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// IsUneditedNamespaceSet reports whether this is the dedicated node set that the operator has created for a namespace,
+// IsUneditedPerNamespaceSet reports whether this is the dedicated node set that the operator has created for a namespace,
 // and nobody has changed its spec since.
-func (s NodeSet) IsUneditedNamespaceSet() bool {
+func (s NodeSet) IsUneditedPerNamespaceSet() bool {
 	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
 }
 
-// NamespaceSetTemplate returns the node set that this operator would create for a namespace that has its own Redis
+// PerNamespaceSetTemplate returns the node set that this operator would create for a namespace that has its own Redis
 // nodes.
-func (d Deployment) NamespaceSetTemplate() (set NodeSet, isKnown bool) {
+func (d Deployment) PerNamespaceSetTemplate() (set NodeSet, isKnown bool) {
 	for _, container := range d.Spec.Template.Spec.Containers {
 		for _, variable := range container.Env {
 			if variable.Name == "HOLDFAST_OWN_NODE_SET" {
@@ -30,7 +30,7 @@ func (d Deployment) NamespaceSetTemplate() (set NodeSet, isKnown bool) {
 }
 
 // FieldsDifferingFrom returns the sorted names of the spec fields in which this stored node set differs from wanted.
-// That comes from NamespaceSetTemplate and lacks the API server's defaults, so the comparison applies them.
+// That comes from PerNamespaceSetTemplate and lacks the API server's defaults, so the comparison applies them.
 func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
 	has, wants := s.Spec, wanted.Spec
 	usesTLS := func(value string) bool { return value == "Enabled" || value == "On" }

@@ -51,10 +51,10 @@ func (s NodeSet) IsDurable() bool {
 	return external.Durable || s.Spec.Storage != nil && runsAll
 }
 
-// Serves reports whether the lock uses this node set.
-func (s NodeSet) Serves(lock Lock) bool {
+// IsUsedBy reports whether the lock uses this node set.
+func (s NodeSet) IsUsedBy(lock Lock) bool {
 	if lock.Spec.NodeSet == "" {
-		return s.Metadata.Name == ClusterNodeSetName
+		return s.Metadata.Name == DefaultNodeSetName
 	}
 	return s.Metadata.Name == lock.Spec.NodeSet && s.Metadata.Namespace == lock.Metadata.Namespace
 }

@@ -143,9 +143,9 @@ func (d Deployment) WatchesNamespace(namespace string) bool {
 	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
 }
 
-// DisablesClusterRedis reports whether the Helm value clusterNodeSet.enabled is false. Without the variable
+// DisablesDefaultNodeSet reports whether the Helm value clusterNodeSet.enabled is false. Without the variable
 // HOLDFAST_OWN_NODE_SET it returns false, because the oldest charts name their variables differently.
-func (d Deployment) DisablesClusterRedis() bool {
+func (d Deployment) DisablesDefaultNodeSet() bool {
 	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }
 

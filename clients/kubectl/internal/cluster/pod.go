@@ -18,8 +18,8 @@ const (
 	HealthPort      = 4041
 	// waitContainerName names the init container that blocks a WhenHeld pod until it holds its locks.
 	waitContainerName = "holdfast-wait"
-	// ClusterNodeSetName names the default node set, for locks without spec.nodeSet. It is in the operator's namespace.
-	ClusterNodeSetName = "cluster"
+	// DefaultNodeSetName names the default node set, for locks without spec.nodeSet. It is in the operator's namespace.
+	DefaultNodeSetName = "cluster"
 )
 
 // Metadata has the fields of a Kubernetes ObjectMeta that the plugin reads.

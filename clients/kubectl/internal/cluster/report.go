@@ -12,16 +12,16 @@ type NotHeldCause string
 
 // The causes that the plugin handles specially.
 const (
-	Stopping            NotHeldCause = "stopping"
-	Unhealthy           NotHeldCause = "unhealthy"
-	AwaitingEarlierLock NotHeldCause = "earlier-lock"
-	NotPolling          NotHeldCause = "not-polling"
+	NotHeldStopping            NotHeldCause = "stopping"
+	NotHeldUnhealthy           NotHeldCause = "unhealthy"
+	NotHeldAwaitingEarlierLock NotHeldCause = "earlier-lock"
+	NotHeldNotPolling          NotHeldCause = "not-polling"
 )
 
 var causeCodePattern = regexp.MustCompile(`(?:^|[,;] )([a-z-]+)(?:: |$)`)
 
 // legacyCausePhrases has the phrases that sidecars up to 0.0.4 write instead of a code.
-var legacyCausePhrases = map[NotHeldCause]string{Unhealthy: "not healthy", AwaitingEarlierLock: "an earlier lock", NotPolling: "not ask"}
+var legacyCausePhrases = map[NotHeldCause]string{NotHeldUnhealthy: "not healthy", NotHeldAwaitingEarlierLock: "an earlier lock", NotHeldNotPolling: "not ask"}
 
 // NotHeldCause extracts the cause from a condition with the reason NotHeld, or returns "" as the cause. It also returns
 // the message without the code, for display.
@@ -51,14 +51,16 @@ func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
 
-// LacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match ConditionMessage.Flag in
+// SidecarLacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match ConditionMessage.Flag in
 // the Java module contract.
-func (p Pod) LacksCPU(lock string) bool {
+func (p Pod) SidecarLacksCPU(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "short of CPU, ")
 }
 
-// IsFailing reports whether the sidecar says that the pod's containers do not run.
-func (p Pod) IsFailing(lock string) bool { return p.hasConditionFlag(lock, "failing") }
+// ReportsContainersNotRunning reports whether the sidecar says that the pod's containers do not run.
+func (p Pod) ReportsContainersNotRunning(lock string) bool {
+	return p.hasConditionFlag(lock, "failing")
+}
 
 // HasNeverPolled reports whether the sidecar says that the application has never polled it for the lock.
 func (p Pod) HasNeverPolled(lock string) bool { return p.hasConditionFlag(lock, "never asked") }

@@ -99,5 +99,5 @@ const (
 // RedisNodeState says whether a Redis node can vote in its node set's quorum.
 type RedisNodeState string
 
-// Voting is the state of a healthy Redis node.
-const Voting RedisNodeState = "Voting"
+// RedisNodeVoting is the state of a healthy Redis node.
+const RedisNodeVoting RedisNodeState = "Voting"

@@ -61,16 +61,16 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 			r.addLockFinding(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
 			r.addLockFinding(Remark, lock, "its pause was not certain "+datedMessage, "")
-		case set >= 0 && (w.Reason == cluster.EventAuthorityExpiring || w.isOnlyReportOfRefusedValues(r.NodeSets[set])):
+		case set >= 0 && (w.Reason == cluster.EventAuthorityExpiring || w.isOnlyEvidenceOfRejectedHelmValues(r.NodeSets[set])):
 			r.addNodeSetFinding(Remark, r.NodeSets[set], datedMessage)
 		}
 	}
 }
 
-// isOnlyReportOfRefusedValues reports whether this Event is the only record that the operator has rejected Helm values.
+// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only record that the operator has rejected Helm values.
 // That is so for operators up to 0.0.7, which have no Configured condition, and are the only ones whose message has
 // this suffix. A later version's Event is stale if the condition is gone, as after a rollback.
-func (w warningEvent) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
+func (w warningEvent) isOnlyEvidenceOfRejectedHelmValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
@@ -87,7 +87,7 @@ func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 		return
 	}
 	f := &Finding{Severity: Fault, Subject: SubjectWorkloads, Message: "Kubernetes refused its last pod " + datedMessage, affectedLocks: map[string]bool{},
-		Next: "kubectl -n " + about.Namespace + " describe " + strings.ToLower(w.workload.Kind) + " " + w.workload.Metadata.Name}
+		NextStep: "kubectl -n " + about.Namespace + " describe " + strings.ToLower(w.workload.Kind) + " " + w.workload.Metadata.Name}
 	f.addObject(strings.ToLower(pod.Workload().Kind), cluster.Metadata{Namespace: about.Namespace, Name: pod.Workload().Name})
 	r.RejectedWorkloads = append(r.RejectedWorkloads, RejectedWorkload{pod, f})
 	if len(pod.LockNames()) > 0 || strings.Contains(w.Message, "holdfast") {

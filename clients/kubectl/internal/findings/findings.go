@@ -47,8 +47,8 @@ type Finding struct {
 	Namespace string   `json:"namespace,omitempty"`
 	Objects   []string `json:"objects,omitempty"`
 	Message   string   `json:"message"`
-	// Next is the suggested fix, as a command or a sentence.
-	Next string `json:"next,omitempty"`
+	// NextStep is the suggested fix, as a command or a sentence.
+	NextStep string `json:"next,omitempty"`
 
 	// affectedLocks is keyed by the locks' namespace/name.
 	affectedLocks map[string]bool
@@ -113,9 +113,9 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	r.checkHelmValues(api, installed.operators)
 	image := r.checkInstallation(webhookAPI, installed)
 	r.checkNodeSets()
-	r.checkClusterNodeSet()
+	r.amendDefaultNodeSetFindings()
 	r.checkWarningEvents(warnings, warningsErr)
-	r.checkNamespaceSets(installed.operators)
+	r.checkPerNamespaceNodeSets(installed.operators)
 	r.checkLocks()
 	r.checkPods()
 	r.checkSidecarImages(image)
@@ -138,11 +138,11 @@ func (r *Report) LockOfPod(pod cluster.Pod, name string) (cluster.Lock, bool) {
 // Assess returns the lock's assessment from package rules, as overridden by any findings.
 func (r *Report) Assess(lock cluster.Lock) rules.Assessment { return r.assessments[lock.String()] }
 
-// CauseOfLock returns the finding that explains the lock's assessment, or nil.
-func (r *Report) CauseOfLock(lock cluster.Lock) *Finding { return r.findingByLock[lock.String()] }
+// FindingForLock returns the finding that explains the lock's assessment, or nil.
+func (r *Report) FindingForLock(lock cluster.Lock) *Finding { return r.findingByLock[lock.String()] }
 
-// CauseOfPod returns the finding that explains a pod's fault with one of its locks, or nil.
-func (r *Report) CauseOfPod(pod cluster.Pod, lock string) *Finding {
+// FindingForPod returns the finding that explains a pod's fault with one of its locks, or nil.
+func (r *Report) FindingForPod(pod cluster.Pod, lock string) *Finding {
 	return r.findingByPodLock[podLockKey{pod.String(), lock}]
 }
 
@@ -162,7 +162,7 @@ func (r *Report) Count(severity Severity) (n int) {
 }
 
 func (r *Report) add(severity Severity, subject, message, next string) *Finding {
-	f := &Finding{Severity: severity, Subject: subject, Message: message, Next: next, affectedLocks: map[string]bool{}}
+	f := &Finding{Severity: severity, Subject: subject, Message: message, NextStep: next, affectedLocks: map[string]bool{}}
 	r.Findings = append(r.Findings, f)
 	return f
 }

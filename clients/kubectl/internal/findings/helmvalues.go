@@ -12,9 +12,9 @@ import (
 // operatorStartupGracePeriod is how long a new replica of the operator may be unready without a known cause.
 const operatorStartupGracePeriod = time.Minute
 
-// deferredSpreadPhrase occurs in the message of the NodesSpread condition while the operator is not yet enforcing
+// spreadNotEnforcedPhrase occurs in the message of the NodesSpread condition while the operator is not yet enforcing
 // "spread: Required".
-const deferredSpreadPhrase = "spread: Required takes effect when"
+const spreadNotEnforcedPhrase = "spread: Required takes effect when"
 
 // checkHelmValues finds Helm values that were accepted, but have not taken effect or leave locks unusable.
 func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment) {
@@ -31,7 +31,7 @@ func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment
 		case !operator.WatchesNamespace(lock.Metadata.Namespace):
 			r.addHelmValueFault(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
 				"Add the namespace to watchNamespaces, or delete its locks")
-		case lock.Spec.NodeSet == "" && operator.DisablesClusterRedis():
+		case lock.Spec.NodeSet == "" && operator.DisablesDefaultNodeSet():
 			r.addHelmValueFault(lock, "the chart's clusterNodeSet.enabled is false, so new pods of a lock without a nodeSet are refused",
 				"Set clusterNodeSet.enabled to true, or move the lock to another node set; see docs/redis-nodes.md")
 		}
@@ -55,22 +55,22 @@ func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployme
 	}
 	pods, err := api.OperatorPods(operator)
 	kubectl := "kubectl -n " + operator.Metadata.Namespace
-	if obstacle := r.rolloutObstacle(operator, pods); obstacle != "" {
+	if obstacle := r.whyRolloutIsStuck(operator, pods); obstacle != "" {
 		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+operatorSelectorFlag)
 	} else if !r.reportIfUnreadable("operator", "the pods of its rollout", err) {
 		r.add(Remark, "operator", "its rollout is in progress, so "+effect, kubectl+" rollout status deployment "+operator.Metadata.Name)
 	}
 }
 
-// rolloutObstacle says why the operator's rollout is stuck, or returns "" if there is no sign that it is.
-func (r *Report) rolloutObstacle(operator cluster.Deployment, pods []cluster.Pod) string {
+// whyRolloutIsStuck says why the operator's rollout is stuck, or returns "" if there is no sign that it is.
+func (r *Report) whyRolloutIsStuck(operator cluster.Deployment, pods []cluster.Pod) string {
 	if operator.Spec.Paused {
 		return "the Deployment is paused"
 	} else if failure := operator.Condition("ReplicaFailure"); failure.Status == cluster.True {
 		return failure.Message
 	}
 	for _, pod := range pods {
-		if obstacle := r.replicaObstacle(pod); obstacle != "" {
+		if obstacle := r.whyReplicaIsStuck(pod); obstacle != "" {
 			return "pod " + pod.Metadata.Name + " " + obstacle
 		}
 	}
@@ -80,7 +80,7 @@ func (r *Report) rolloutObstacle(operator cluster.Deployment, pods []cluster.Pod
 	return ""
 }
 
-func (r *Report) replicaObstacle(pod cluster.Pod) string {
+func (r *Report) whyReplicaIsStuck(pod cluster.Pod) string {
 	if pod.IsTerminatingOrFinished() || pod.IsConditionTrue("Ready") {
 		return ""
 	} else if scheduled := pod.Condition("PodScheduled"); scheduled.Status == cluster.False {
@@ -97,21 +97,21 @@ func (r *Report) replicaObstacle(pod cluster.Pod) string {
 	return ""
 }
 
-// checkClusterNodeSet amends the findings about the default Redis node set whose cause also keeps a Helm value from
+// amendDefaultNodeSetFindings amends the findings about the default Redis node set whose cause also keeps a Helm value from
 // taking effect.
-func (r *Report) checkClusterNodeSet() {
+func (r *Report) amendDefaultNodeSetFindings() {
 	for _, set := range r.NodeSets {
-		if set.Metadata.Name != cluster.ClusterNodeSetName {
+		if set.Metadata.Name != cluster.DefaultNodeSetName {
 			continue
 		}
 		// The rolling replacement of Redis pods stops at the first one that does not work with the new values.
 		if f := r.findingByNodeSet[set.String()]; f != nil && set.Condition("UpToDate").Reason == "Replacing" {
 			f.Message += "; until all Redis nodes vote, a change of the chart's clusterNodeSet does not reach the others"
 		}
-		if spread := set.Condition("NodesSpread").Message; strings.Contains(spread, deferredSpreadPhrase) {
+		if spread := set.Condition("NodesSpread").Message; strings.Contains(spread, spreadNotEnforcedPhrase) {
 			for _, f := range r.Findings {
 				if f.Message == spread {
-					f.Severity, f.Next = Fault, "Add Kubernetes nodes, or set the chart's clusterNodeSet.scheduling.spread to Preferred"
+					f.Severity, f.NextStep = Fault, "Add Kubernetes nodes, or set the chart's clusterNodeSet.scheduling.spread to Preferred"
 				}
 			}
 		}

@@ -86,11 +86,11 @@ func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 }
 
 func (r *Report) checkOperatorLeader() {
-	if !r.reportIfUnreadable("operator", "its Lease", r.LeasesErr) && len(r.Leases) == 0 {
+	if !r.reportIfUnreadable("operator", "its Lease", r.OperatorLeasesErr) && len(r.OperatorLeases) == 0 {
 		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", installChartAdvice)
 	}
-	for _, lease := range r.Leases {
-		if r.IsLeaseStale(lease) {
+	for _, lease := range r.OperatorLeases {
+		if r.IsOperatorLeaseStale(lease) {
 			r.add(Fault, "operator", "no replica has led for "+rules.FormatElapsed(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
 				"kubectl -n "+lease.Metadata.Namespace+" logs"+operatorSelectorFlag)
 		} else {
@@ -125,7 +125,7 @@ func (r *Report) checkWebhookRegistration(i installation) bool {
 // returns the injected sidecar's image, or "".
 func (r *Report) probeWebhook(api cluster.API) string {
 	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool {
-		return lock.Condition("Ready").Status == cluster.True && r.CauseOfLock(lock) == nil
+		return lock.Condition("Ready").Status == cluster.True && r.FindingForLock(lock) == nil
 	})
 	if index < 0 {
 		r.add(Unknown, "webhook", "whether it answers; trying that needs a lock that is Ready", "")

@@ -11,7 +11,7 @@ import (
 func (r *Report) checkLocks() {
 	counts := map[rules.HealthGroup]int{}
 	for _, lock := range r.Locks {
-		if r.checkLock(lock); r.CauseOfLock(lock) == nil || r.Assess(lock).Group == rules.Healthy {
+		if r.checkLock(lock); r.FindingForLock(lock) == nil || r.Assess(lock).Group == rules.Healthy {
 			counts[r.Assess(lock).Group]++
 		}
 	}
@@ -30,16 +30,16 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	assessment, set, name := r.Assess(lock), r.LockSnapshot(lock).NodeSet, lock.String()
 	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
 	switch {
-	case r.CauseOfLock(lock) != nil:
-	case set != nil && assessment.Next == rules.DescribeNodeSetCommand(*set) && r.findingByNodeSet[set.String()] != nil:
+	case r.FindingForLock(lock) != nil:
+	case set != nil && assessment.NextStep == rules.DescribeNodeSetCommand(*set) && r.findingByNodeSet[set.String()] != nil:
 		r.findingByLock[name] = r.findingByNodeSet[set.String()]
 	case assessment.Group == rules.NeedsAttention:
-		r.addLockFinding(Fault, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Fault, lock, assessment.Why, assessment.NextStep)
 	case lock.IsPaused() || len(lock.RemoteClustersPausing()) > 0:
-		r.addLockFinding(Remark, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Remark, lock, assessment.Why, assessment.NextStep)
 		return
 	case assessment.HasCaveat:
-		r.addLockFinding(Remark, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Remark, lock, assessment.Why, assessment.NextStep)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
 		severity := Remark // It is normal that no cluster has a candidate between the runs of a Job.
@@ -74,6 +74,6 @@ func (r *Report) addLockFinding(severity Severity, lock cluster.Lock, message, n
 // overrideAssessment marks a lock as needing attention because of a finding that package rules cannot detect.
 func (r *Report) overrideAssessment(lock cluster.Lock, f *Finding) {
 	assessment := r.Assess(lock)
-	assessment.Group, assessment.Why, assessment.Next = rules.NeedsAttention, f.Message, f.Next
+	assessment.Group, assessment.Why, assessment.NextStep = rules.NeedsAttention, f.Message, f.NextStep
 	r.assessments[lock.String()], r.findingByLock[lock.String()] = assessment, f
 }

@@ -13,7 +13,7 @@ import (
 func (r *Report) checkNodeSets() {
 	r.reportIfUnreadable("nodes", "the RedisNodeSets of "+r.ScopeDescription(), r.NodeSetsErr)
 	if slices.ContainsFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Spec.NodeSet == "" }) {
-		r.reportIfUnreadable("nodes", "the RedisNodeSet of the cluster's Redis", r.ClusterSetErr)
+		r.reportIfUnreadable("nodes", "the RedisNodeSet of the cluster's Redis", r.DefaultNodeSetErr)
 	}
 	var healthy []string
 	for _, set := range r.NodeSets {
@@ -28,12 +28,12 @@ func (r *Report) checkNodeSets() {
 }
 
 func (r *Report) checkNodeSet(set cluster.NodeSet) {
-	if why := describeMissingVotes(set); why != "" {
+	if why := describeNonVotingRedisNodes(set); why != "" {
 		r.findingByNodeSet[set.String()] = r.addNodeSetFinding(Fault, set, why)
 	}
 	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
 		f := r.addNodeSetFinding(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
-		f.Next = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
+		f.NextStep = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
 	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient", "Configured"} {
 		switch condition := set.Condition(kind); {
@@ -46,26 +46,26 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	}
 }
 
-// checkNamespaceSets adds a remark for each namespace's dedicated node set that lacks Helm values which changed after
+// checkPerNamespaceNodeSets adds a remark for each namespace's dedicated node set that lacks Helm values which changed after
 // its creation. That is not a fault, because the set belongs to the namespace's team. Edited sets are skipped, because
 // they may differ on purpose.
-func (r *Report) checkNamespaceSets(operators []cluster.Deployment) {
+func (r *Report) checkPerNamespaceNodeSets(operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
 	}
-	wanted, isKnown := operators[0].NamespaceSetTemplate()
+	wanted, isKnown := operators[0].PerNamespaceSetTemplate()
 	for _, set := range r.NodeSets {
-		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedNamespaceSet() && len(fields) > 0 {
+		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedPerNamespaceSet() && len(fields) > 0 {
 			f := r.addNodeSetFinding(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
 				strings.Join(fields, ", clusterNodeSet."))
-			f.Next = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name
+			f.NextStep = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name
 		}
 	}
 }
 
-// describeMissingVotes explains why not all Redis nodes of a set vote, or returns "". It merges the messages of the
+// describeNonVotingRedisNodes explains why not all Redis nodes of a set vote, or returns "". It merges the messages of the
 // conditions and nodes without repeats, because one failed Redis node appears in several of them.
-func describeMissingVotes(set cluster.NodeSet) (why string) {
+func describeNonVotingRedisNodes(set cluster.NodeSet) (why string) {
 	appendOnce := func(part string) {
 		if !strings.Contains(why, part) {
 			why = strings.TrimPrefix(why+"; "+part, "; ")
@@ -85,7 +85,7 @@ func describeMissingVotes(set cluster.NodeSet) (why string) {
 	}
 	appendOnce(rules.ClusterDisagreement(&set))
 	for _, node := range set.Status.Nodes {
-		if node.State != cluster.Voting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
+		if node.State != cluster.RedisNodeVoting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
 			appendOnce(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))
 		}
 	}
@@ -93,13 +93,13 @@ func describeMissingVotes(set cluster.NodeSet) (why string) {
 }
 
 func (r *Report) addNodeSetFinding(severity Severity, set cluster.NodeSet, message string) *Finding {
-	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.ClusterNodeSetName &&
+	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.DefaultNodeSetName &&
 		refused.Reason == cluster.ObjectRefused && strings.Contains(message, refused.Message) {
 		message += "; this set comes from the chart's clusterNodeSet, so correct those values, or the quota or policy that refuses them"
 	}
 	f := r.add(severity, "nodes", message, rules.DescribeNodeSetCommand(set)).addObject("redisnodeset", set.Metadata)
 	for name, lock := range r.locksByName {
-		if set.Serves(lock) {
+		if set.IsUsedBy(lock) {
 			f.affectedLocks[name] = true
 		}
 	}

@@ -73,7 +73,7 @@ func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 			continue
 		}
 		for _, each := range pod.LockNames() {
-			if lock, _ := r.LockOfPod(pod, each); lock.IsExposed() || pod.UsesHoldfastRun(each) {
+			if lock, _ := r.LockOfPod(pod, each); lock.HasServiceOrReadinessGate() || pod.UsesHoldfastRun(each) {
 				message := "this " + kind + " does not hand " + each + " to its new pods first" + ", so a release that cannot work is found only when the old pods are gone"
 				f := r.addOrMerge(Remark, findingKey{SubjectWorkloads, pod.Metadata.Namespace, name, message}, "See docs/rollouts.md#other-controllers")
 				f.addObject(strings.ToLower(kind), cluster.Metadata{Namespace: pod.Metadata.Namespace, Name: name}).addLocksOf(pod)

@@ -43,12 +43,12 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	verdict := rules.DiagnosePod(lock, pod, r.Now)
 	if verdict.State == rules.PodDisabled && !isOff {
 		return r.addPodFinding(Remark, pod, verdict.Why, "")
-	} else if !verdict.NeedsPerson {
+	} else if !verdict.NeedsAttention {
 		return nil
 	}
 	for _, each := range pod.LockNames() {
 		other, _ := r.LockOfPod(pod, each)
-		if f := r.CauseOfLock(other); f != nil && f.Subject != SubjectPods && (strings.Contains(f.Message, verdict.Why) || isBlockedByLock(other, pod)) {
+		if f := r.FindingForLock(other); f != nil && f.Subject != SubjectPods && (strings.Contains(f.Message, verdict.Why) || isBlockedByLock(other, pod)) {
 			return f
 		}
 	}
@@ -56,8 +56,8 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	if verdict.State == rules.PodHolding {
 		message = "of " + name + ", it " + rules.DescribeHolding(lock, verdict)
 	}
-	f := r.addPodFinding(Fault, pod, message, verdict.Next)
-	if r.CauseOfLock(lock) == nil && strings.Contains(r.Assess(lock).Why, verdict.Why) {
+	f := r.addPodFinding(Fault, pod, message, verdict.NextStep)
+	if r.FindingForLock(lock) == nil && strings.Contains(r.Assess(lock).Why, verdict.Why) {
 		r.findingByLock[lock.String()] = f
 	}
 	return f

@@ -29,7 +29,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	var endpoints []endpoint
 	for _, lock := range locks {
 		if lock.Spec.Exposure.Service != nil && r.Assess(lock).Group == rules.Healthy {
-			endpoints = append(endpoints, r.unprobedEndpoints(lock)...)
+			endpoints = append(endpoints, r.endpointsWithoutReadinessProbe(lock)...)
 		}
 	}
 	refused, errs := make([]bool, len(endpoints)), make([]error, len(endpoints))
@@ -50,7 +50,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	r.sortBySeverity()
 }
 
-func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
+func (r *Report) endpointsWithoutReadinessProbe(lock cluster.Lock) (endpoints []endpoint) {
 	for _, pod := range r.LockSnapshot(lock).Pods {
 		term, holds := lock.TermOf(pod.Metadata.Name)
 		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(term.Since) < rules.ListenGracePeriod(lock) {

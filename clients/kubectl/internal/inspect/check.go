@@ -39,7 +39,7 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 	}
 	output, selector := session.AddOutputFlags(command, "findings", findingNameTemplate), cli.AddSelectorFlag(command, "locks")
 	command.RunE = session.WithConnection(func(context.Context, []string) error {
-		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsWithLocks, checkWebhookTimeout)
+		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsNamingLocks, checkWebhookTimeout)
 		if err != nil {
 			return err
 		}

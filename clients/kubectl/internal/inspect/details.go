@@ -18,16 +18,16 @@ const maxTermsInDetails = 5
 func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
 	out, s, snapshot, assessment := p.out, p.Survey, p.LockSnapshot(lock), p.Assess(lock)
 	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
-	if cause := p.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
-		p.printed[cause] = true
-		text.PrintLinef(out, "%s %s", p.lockMarker(lock), assessment.Why)
-		if assessment.Next != "" {
-			text.PrintLinef(out, "   %s", assessment.Next)
+	if cause := p.FindingForLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
+		p.printedFindings[cause] = true
+		text.PrintLinef(out, "%s %s", p.severityMarkerOf(lock), assessment.Why)
+		if assessment.NextStep != "" {
+			text.PrintLinef(out, "   %s", assessment.NextStep)
 		}
 	}
 	p.printRemainingFindings()
 	fmt.Fprintln(out)
-	text.PrintTable(out, "  ", factRows(snapshot, assessment))
+	text.PrintTable(out, "  ", lockDetailRows(snapshot, assessment))
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		printClusters(out, lock)
@@ -72,8 +72,8 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	}
 }
 
-// factRows returns the label and value rows of a lock's details, such as its node set and fencing token.
-func factRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]string {
+// lockDetailRows returns the label and value rows of a lock's details, such as its node set and fencing token.
+func lockDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]string {
 	lock := snapshot.Lock
 	nodes := "the cluster's Redis"
 	if lock.Spec.NodeSet != "" {
@@ -102,7 +102,7 @@ func factRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]stri
 		rows = append(rows, []string{"preferred", preferred})
 	}
 	if lock.IsSharded() {
-		rows = append(rows, shardFactRows(snapshot, assessment)...)
+		rows = append(rows, shardDetailRows(snapshot, assessment)...)
 	}
 	return rows
 }
@@ -118,10 +118,10 @@ func (p reportPrinter) podRows(snapshot rules.LockSnapshot, assessment rules.Ass
 		if verdict.Rank != nil {
 			rows[0][3], rank = "RANK", rules.FormatRank(snapshot.Lock, *verdict.Rank)
 		}
-		if verdict.NeedsPerson {
+		if verdict.NeedsAttention {
 			mark = "!!"
 		}
-		if p.CauseOfPod(pods[verdict.Pod], snapshot.Lock.Metadata.Name) != nil {
+		if p.FindingForPod(pods[verdict.Pod], snapshot.Lock.Metadata.Name) != nil {
 			why = "see above"
 		}
 		if term, holds := snapshot.Lock.TermOf(verdict.Pod); holds && term.Slot != nil && !snapshot.Lock.IsSharded() && verdict.State == rules.PodHolding {

@@ -110,14 +110,14 @@ func termRows(lock cluster.Lock, terms []rules.TermWithGap, now time.Time) [][]s
 		if term.Slot != nil && !lock.IsSharded() {
 			rows[0][1], slot = "SLOT", strconv.Itoa(*term.Slot)
 		}
-		rows = append(rows, []string{from, slot, term.Pod, clusterLabel(lock, term.Cluster), held, formatGap(term), strconv.FormatInt(term.FencingToken, 10), ended})
+		rows = append(rows, []string{from, slot, term.Pod, clusterLabel(lock, term.Cluster), held, formatTimeWithoutHolder(term), strconv.FormatInt(term.FencingToken, 10), ended})
 	}
 	return rows
 }
 
 // formatTermColumns formats a term's start time, duration and end reason.
 func formatTermColumns(term rules.TermWithGap, now time.Time) (from, held, ended string) {
-	held, ended = "until now", string(term.Ended)
+	held, ended = "until now", string(term.EndReason)
 	if !term.Since.IsZero() {
 		from = term.Since.In(now.Location()).Format("Jan _2 15:04:05")
 	}
@@ -130,7 +130,7 @@ func formatTermColumns(term rules.TermWithGap, now time.Time) (from, held, ended
 	return from, held, ended
 }
 
-func formatGap(term rules.TermWithGap) string {
+func formatTimeWithoutHolder(term rules.TermWithGap) string {
 	switch {
 	case term.GapSeconds == nil:
 		return "?"

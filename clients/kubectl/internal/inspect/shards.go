@@ -39,10 +39,10 @@ func shardsHeadline(lock cluster.Lock) string {
 	return formatShardOwnership(lock)
 }
 
-// shardFactRows returns the detail rows of a sharded lock. It lists an owner's shards only if the table of pods does
+// shardDetailRows returns the detail rows of a sharded lock. It lists an owner's shards only if the table of pods does
 // not show that pod as a holder.
-func shardFactRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (rows [][]string) {
-	if free := assessment.Shards.WithoutOwner; len(free) > 0 {
+func shardDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (rows [][]string) {
+	if free := assessment.Shards.UnownedShards; len(free) > 0 {
 		rows = append(rows, []string{"without an owner", rules.FormatShards(free)})
 	}
 	var spare []string
@@ -69,7 +69,7 @@ func shardMoveRows(moves []rules.ShardMove, now time.Time) [][]string {
 	for i := len(moves) - 1; i >= 0; i-- {
 		move := moves[i]
 		from, held, ended := formatTermColumns(move.TermWithGap, now)
-		rows = append(rows, []string{from, rules.FormatRanges(move.Shards), move.Pod, held, formatGap(move.TermWithGap), ended})
+		rows = append(rows, []string{from, rules.FormatRanges(move.Shards), move.Pod, held, formatTimeWithoutHolder(move.TermWithGap), ended})
 	}
 	return rows
 }

@@ -60,7 +60,7 @@ func (c statusCommand) run(_ context.Context, operands []string) error {
 func (c statusCommand) read(operands []string) (report *findings.Report, locks []cluster.Lock, err error) {
 	names, scope, err := cli.ParseInOneScope(operands, c.Scope, c.ResolveLockName)
 	if err == nil {
-		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsWithLocks, statusWebhookTimeout)
+		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsNamingLocks, statusWebhookTimeout)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -129,7 +129,7 @@ func (p reportPrinter) printOverview(all []lockEntry, output *cli.OutputFlags) {
 	needAttention := 0
 	for _, each := range all {
 		by, since := formatHolderAndAge(p.Survey, each.lock)
-		standby, mode, set, why := strconv.Itoa(each.Standby), "", "", each.Why
+		standby, mode, set, why := strconv.Itoa(each.StandbyCount), "", "", each.Why
 		if p.PodsErr != nil {
 			standby = "?"
 		}
@@ -137,14 +137,14 @@ func (p reportPrinter) printOverview(all []lockEntry, output *cli.OutputFlags) {
 			rows[0][3] = "IN CLUSTER"
 		}
 		if output.IsWide() {
-			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.ClusterNodeSetName)
+			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.DefaultNodeSetName)
 		}
-		if cause := p.CauseOfLock(each.lock); cause != nil && cause.Subject == findings.SubjectLocks {
-			p.printed[cause] = true
+		if cause := p.FindingForLock(each.lock); cause != nil && cause.Subject == findings.SubjectLocks {
+			p.printedFindings[cause] = true
 		} else if cause != nil && !output.NoHeaders {
 			why = "see " + cause.Subject + " below"
 		}
-		rows = append(rows, []string{p.lockMarker(each.lock), p.DisplayName(each.lock.Metadata), by, holderClusterLabel(each.lock), since, standby, mode, set, why})
+		rows = append(rows, []string{p.severityMarkerOf(each.lock), p.DisplayName(each.lock.Metadata), by, holderClusterLabel(each.lock), since, standby, mode, set, why})
 		if each.Group == rules.NeedsAttention {
 			needAttention++
 		}
@@ -172,7 +172,7 @@ func (p reportPrinter) printOverview(all []lockEntry, output *cli.OutputFlags) {
 	}
 }
 
-func (p reportPrinter) lockMarker(lock cluster.Lock) string {
+func (p reportPrinter) severityMarkerOf(lock cluster.Lock) string {
 	group := p.Assess(lock).Group
 	if p.PodsErr != nil && group != rules.NeedsAttention && !lock.IsPaused() {
 		return findings.Unknown.Marker()
@@ -194,7 +194,7 @@ func formatHolderAndAge(s *survey.Survey, lock cluster.Lock) (by, since string) 
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
 	case len(holders) == 0:
-		return "nobody", rules.FormatElapsed(lock.FreeSince(), s.Now)
+		return "nobody", rules.FormatElapsed(lock.UnheldSince(), s.Now)
 	case len(holders) == 1 && !lock.IsSharded() && lock.Spec.Holders <= 1:
 		return holders[0].Pod, rules.FormatElapsed(holders[0].Since, s.Now)
 	}

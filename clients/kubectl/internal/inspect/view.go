@@ -23,8 +23,8 @@ const findingNameTemplate = `{range .objects[*]}{@}{"\n"}{end}`
 // A reportPrinter prints a report as text, and tracks the printed findings so that none appears twice.
 type reportPrinter struct {
 	*findings.Report
-	out     io.Writer
-	printed map[*findings.Finding]bool
+	out             io.Writer
+	printedFindings map[*findings.Finding]bool
 }
 
 func newReportPrinter(report *findings.Report, out io.Writer) reportPrinter {
@@ -46,8 +46,8 @@ func (p reportPrinter) findingRows(f *findings.Finding) [][]string {
 		names = append(names, name)
 	}
 	rows := [][]string{{f.Severity.Marker(), f.Subject, strings.TrimPrefix(text.AbbreviateList(names)+": "+f.Message, ": ")}}
-	if f.Next != "" {
-		rows = append(rows, []string{"", "", "  " + f.Next})
+	if f.NextStep != "" {
+		rows = append(rows, []string{"", "", "  " + f.NextStep})
 	}
 	return rows
 }
@@ -60,7 +60,7 @@ func (p reportPrinter) printRemainingFindings() {
 	for _, f := range p.Findings {
 		if f.Severity == findings.Unknown && !slices.Contains(unknown, f.Subject) {
 			unknown = append(unknown, f.Subject)
-		} else if (f.Severity == findings.Fault || f.Severity == findings.Remark) && !p.printed[f] {
+		} else if (f.Severity == findings.Fault || f.Severity == findings.Remark) && !p.printedFindings[f] {
 			rows = append(rows, p.findingRows(f)...)
 		}
 	}
@@ -75,7 +75,7 @@ func (p reportPrinter) printRemainingFindings() {
 
 func (p reportPrinter) hasCaveat() bool {
 	return slices.ContainsFunc(p.Locks, func(lock cluster.Lock) bool {
-		return p.Assess(lock).HasCaveat && slices.Contains(p.Findings, p.CauseOfLock(lock))
+		return p.Assess(lock).HasCaveat && slices.Contains(p.Findings, p.FindingForLock(lock))
 	})
 }
 

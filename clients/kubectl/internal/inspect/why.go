@@ -41,7 +41,7 @@ func (c whyCommand) complete(_ []string, word cli.ResourceName) (names []string)
 	if word.Kind == "" || word.Kind == cluster.LockKind {
 		names = c.LockNames(nil, word)
 	}
-	pods, _ := c.API.LabelledPods(word.Scope, "")
+	pods, _ := c.API.PodsWithInjectLabel(word.Scope, "")
 	for _, pod := range pods {
 		if word.Kind == "" || word.Kind == "Pod" {
 			names = append(names, pod.Metadata.Name)
@@ -104,9 +104,9 @@ func (p reportPrinter) printSelection(chosen whySelection) {
 		}
 	}
 	for _, lock := range chosen.locks {
-		if lock.IsSharded() && p.CauseOfLock(lock) == nil {
+		if lock.IsSharded() && p.FindingForLock(lock) == nil {
 			text.PrintLinef(p.out, "lock %s", p.DisplayName(lock.Metadata))
-			text.PrintLinef(p.out, "  %s %s", p.lockMarker(lock), cmp.Or(p.Assess(lock).Why, shardsHeadline(lock)))
+			text.PrintLinef(p.out, "  %s %s", p.severityMarkerOf(lock), cmp.Or(p.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
 			text.PrintLinef(p.out, "lock %s", p.DisplayName(lock.Metadata))
 			text.PrintLinef(p.out, "  ok %s", rules.FormatPreferredCondition(lock))
@@ -116,16 +116,16 @@ func (p reportPrinter) printSelection(chosen whySelection) {
 
 func (p reportPrinter) explainLock(pod cluster.Pod, name string) (mark, why, next string) {
 	lock, exists := p.LockOfPod(pod, name)
-	verdict, cause := rules.DiagnosePod(lock, pod, p.Now), p.CauseOfPod(pod, name)
+	verdict, cause := rules.DiagnosePod(lock, pod, p.Now), p.FindingForPod(pod, name)
 	switch mark, why = "--", verdict.Why; {
-	case cause != nil && p.printed[cause]:
+	case cause != nil && p.printedFindings[cause]:
 		return cause.Severity.Marker(), "see above", ""
 	case cause != nil && (!exists || !strings.Contains(cause.Message, why)):
 		return cause.Severity.Marker(), "see " + cause.Subject + " below", ""
 	case !exists:
 		return mark, "its namespace has no such lock", ""
 	case cause != nil:
-		mark, p.printed[cause] = cause.Severity.Marker(), true
+		mark, p.printedFindings[cause] = cause.Severity.Marker(), true
 	case verdict.HasCaveat:
 	case verdict.State == rules.PodHolding || verdict.State == rules.PodStandby || verdict.State == rules.PodWaiting:
 		mark = "ok"
@@ -142,5 +142,5 @@ func (p reportPrinter) explainLock(pod cluster.Pod, name string) (mark, why, nex
 	if verdict.Rank != nil {
 		why += "; this pod has rank " + rules.FormatRank(lock, *verdict.Rank)
 	}
-	return mark, why, verdict.Next
+	return mark, why, verdict.NextStep
 }

@@ -40,7 +40,7 @@ func (r sidecarStatusError) Error() string {
 // readMutexAndPods returns a Mutex lock, and those of its pods that have not finished and whose sidecar has run at
 // least once. It fails for a lock of another mode.
 func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, error) {
-	s, lock, err := session.ReadLock(name, survey.LabelledPods)
+	s, lock, err := session.ReadLock(name, survey.PodsWithInjectLabel)
 	if err != nil {
 		return lock, nil, err
 	} else if lock.IsSharded() {

@@ -49,12 +49,12 @@ func countRemoteStandbys(lock cluster.Lock) (sum int) {
 	return sum
 }
 
-// mayHideRemoteTerms reports whether pods of another cluster may have held the lock between two recorded terms, which
+// mayHaveUnrecordedRemoteTerms reports whether pods of another cluster may have held the lock between two recorded terms, which
 // makes the gap between them unknown. The operator sees remote terms only while it reaches the Redis nodes, and their
 // timestamps come from other clocks.
-func mayHideRemoteTerms(lock cluster.Lock, before, next cluster.Term) bool {
+func mayHaveUnrecordedRemoteTerms(lock cluster.Lock, before, next cluster.Term) bool {
 	here := lock.Status.Cluster
-	return lock.IsMultiCluster() && before.Ended != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.Ended == cluster.EndedLostQuorum)
+	return lock.IsMultiCluster() && before.EndReason != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.EndReason == cluster.EndedLostQuorum)
 }
 
 // assessNotReady assesses a lock whose Ready condition is not True. If the Redis nodes are the cause, it appends any
@@ -69,15 +69,15 @@ func (a lockAssessor) assessNotReady(ready cluster.Condition, isNew bool) Assess
 	case ready.Reason == cluster.NodeSetStarting && isNew:
 		return Assessment{Group: Idle, Why: why}
 	case a.NodeSet != nil && isAboutNodes:
-		return Assessment{Group: NeedsAttention, Why: why, Next: DescribeNodeSetCommand(*a.NodeSet)}
+		return Assessment{Group: NeedsAttention, Why: why, NextStep: DescribeNodeSetCommand(*a.NodeSet)}
 	}
-	return Assessment{Group: NeedsAttention, Why: why, Next: a.describeLockCommand()}
+	return Assessment{Group: NeedsAttention, Why: why, NextStep: a.describeLockCommand()}
 }
 
 func (a lockAssessor) assessPausedRemotely() Assessment {
 	by := FormatClusters(a.Lock.RemoteClustersPausing())
 	if holders := a.Lock.Holders(); len(holders) > 0 {
-		return Assessment{Group: NeedsAttention, Why: "not paused yet by " + by + ": " + holders[0].Pod + " still holds it", Next: a.describeLockCommand()}
+		return Assessment{Group: NeedsAttention, Why: "not paused yet by " + by + ": " + holders[0].Pod + " still holds it", NextStep: a.describeLockCommand()}
 	}
 	return Assessment{Group: Idle, Why: "paused by " + by + "; resume it there"}
 }
@@ -87,14 +87,14 @@ func (a lockAssessor) assessRemoteStateUnknown() Assessment {
 	if a.now.Sub(a.Lock.Condition("StandbyReady").LastTransitionTime) < startupGracePeriod {
 		return Assessment{Group: Idle, Why: why}
 	}
-	return Assessment{Group: NeedsAttention, Why: why, Next: a.pluginCommand("check")}
+	return Assessment{Group: NeedsAttention, Why: why, NextStep: a.pluginCommand("check")}
 }
 
 // assessOnlyRemoteCandidates assesses a lock without a holder whose candidates are all in other clusters.
 func (a lockAssessor) assessOnlyRemoteCandidates(isOverdue bool) Assessment {
 	where := FormatClusters(a.Lock.RemoteClustersWithCandidates())
 	if isOverdue {
-		return Assessment{Group: NeedsAttention, Why: "pods of " + where + " campaign, but none acquires the lock; run kubectl holdfast why with the context of such a cluster", Next: a.describeLockCommand()}
+		return Assessment{Group: NeedsAttention, Why: "pods of " + where + " campaign, but none acquires the lock; run kubectl holdfast why with the context of such a cluster", NextStep: a.describeLockCommand()}
 	}
 	return Assessment{Group: Idle, Why: "a pod of " + where + " is about to acquire it"}
 }

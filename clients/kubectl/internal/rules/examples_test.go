@@ -120,7 +120,7 @@ func TestAnyPodsGiveOneAnswerThatHidesNoFault(t *testing.T) {
 		if !reflect.DeepEqual(got, Assess(snapshot, all.Now)) {
 			t.Errorf("seed %d: the order of the pods matters", seed)
 		}
-		hasSickHolder := slices.ContainsFunc(got.Pods, func(v PodVerdict) bool { return v.State == PodHolding && v.NeedsPerson })
+		hasSickHolder := slices.ContainsFunc(got.Pods, func(v PodVerdict) bool { return v.State == PodHolding && v.NeedsAttention })
 		if got.Group != Healthy && got.Why == "" || got.Group == Healthy && hasSickHolder && !snapshot.Lock.IsMutex() {
 			t.Errorf("seed %d: %+v", seed, got)
 		}

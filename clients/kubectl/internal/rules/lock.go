@@ -39,12 +39,12 @@ type Assessment struct {
 	Group HealthGroup `json:"group"`
 	// Why explains the group to the user. It may be empty.
 	Why string `json:"why,omitempty"`
-	// Next is a suggested command to run next, or "".
-	Next string `json:"next,omitempty"`
+	// NextStep is a suggested command to run next, or "".
+	NextStep string `json:"next,omitempty"`
 	// HasCaveat is whether Why is a warning that is not a fault (yet), such as that no pod seems to use the lock.
 	HasCaveat bool `json:"hasCaveat,omitempty"`
-	// Standby counts the pods that can take over, or acquire keys, in all clusters.
-	Standby int `json:"standby"`
+	// StandbyCount counts the pods that can take over, or acquire keys, in all clusters.
+	StandbyCount int `json:"standby"`
 	// Pods are sorted by state, then by name.
 	Pods []PodVerdict `json:"pods"`
 	// Shards is nil unless the lock has mode Shards.
@@ -73,10 +73,10 @@ func Assess(snapshot LockSnapshot, now time.Time) Assessment {
 	result := a.assess()
 	isPaused := a.Lock.IsPaused() || len(a.Lock.RemoteClustersPausing()) > 0
 	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsAttention && !isPaused {
-		result = Assessment{Group: NeedsAttention, Why: degraded.Message, Next: a.describeLockCommand()}
+		result = Assessment{Group: NeedsAttention, Why: degraded.Message, NextStep: a.describeLockCommand()}
 	}
 	result.Pods, result.Shards = verdicts, a.shardSummary()
-	result.Standby = len(filterVerdicts(verdicts, isStandby)) + countRemoteStandbys(snapshot.Lock)
+	result.StandbyCount = len(filterVerdicts(verdicts, isStandby)) + countRemoteStandbys(snapshot.Lock)
 	return result
 }
 
@@ -86,23 +86,23 @@ func (a lockAssessor) assess() Assessment {
 	switch {
 	case a.Lock.IsPaused() && len(a.Lock.RemoteClustersPausing()) > 0:
 		return Assessment{Group: Idle, Why: "paused for " + FormatElapsed(suspended.LastTransitionTime, a.now) + ", and also by " + FormatClusters(a.Lock.RemoteClustersPausing()),
-			Next: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
+			NextStep: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.IsPaused():
-		return Assessment{Group: Idle, Why: "paused for " + FormatElapsed(suspended.LastTransitionTime, a.now), Next: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
+		return Assessment{Group: Idle, Why: "paused for " + FormatElapsed(suspended.LastTransitionTime, a.now), NextStep: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.Spec.Suspend && suspended.Status == cluster.False:
-		return Assessment{Group: NeedsAttention, Why: appendDetail("not paused yet", suspended.Message), Next: a.describeLockCommand()}
+		return Assessment{Group: NeedsAttention, Why: appendDetail("not paused yet", suspended.Message), NextStep: a.describeLockCommand()}
 	case a.Lock.Spec.Suspend:
-		return Assessment{Group: NeedsAttention, Why: "not paused yet: the operator has not confirmed it", Next: a.pluginCommand("check")}
+		return Assessment{Group: NeedsAttention, Why: "not paused yet: the operator has not confirmed it", NextStep: a.pluginCommand("check")}
 	case ready.Type == "" && isNew:
 		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
 	case ready.Type == "":
-		return Assessment{Group: NeedsAttention, Why: "the operator has not seen it", Next: a.pluginCommand("check")}
+		return Assessment{Group: NeedsAttention, Why: "the operator has not seen it", NextStep: a.pluginCommand("check")}
 	case ready.Reason == cluster.ShardCountChanging && a.Lock.Spec.Shards != a.Lock.ShardCount():
 		return a.assessShardCountChange()
 	case ready.Status != cluster.True:
 		return a.assessNotReady(ready, isNew)
 	case degraded.Reason == cluster.RunsWithoutLock || degraded.Reason == cluster.PodNotReporting:
-		return Assessment{Group: NeedsAttention, Why: degraded.Message, Next: a.describeLockCommand()}
+		return Assessment{Group: NeedsAttention, Why: degraded.Message, NextStep: a.describeLockCommand()}
 	case a.Lock.IsSharded():
 		return a.assessShards()
 	case len(a.Lock.RemoteClustersPausing()) > 0:
@@ -131,14 +131,14 @@ func (a lockAssessor) assessMutex() Assessment {
 // findHolderFault returns an assessment for the first holder that is faulty, or whose pod no longer exists.
 func (a lockAssessor) findHolderFault() (fault Assessment, exists bool) {
 	for _, holder := range a.podsInState(PodHolding) {
-		if holder.NeedsPerson {
-			return Assessment{Group: NeedsAttention, Why: holder.Pod + " " + DescribeHolding(a.Lock, holder), Next: holder.Next}, true
+		if holder.NeedsAttention {
+			return Assessment{Group: NeedsAttention, Why: holder.Pod + " " + DescribeHolding(a.Lock, holder), NextStep: holder.NextStep}, true
 		}
 	}
 	_, isRemote := a.Lock.RemoteHolder()
 	for _, term := range a.Lock.Holders() {
 		if !isRemote && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == term.Pod }) {
-			return Assessment{Group: NeedsAttention, Why: "its status names " + term.Pod + ", but that pod is gone", Next: a.pluginCommand("check")}, true
+			return Assessment{Group: NeedsAttention, Why: "its status names " + term.Pod + ", but that pod is gone", NextStep: a.pluginCommand("check")}, true
 		}
 	}
 	return Assessment{}, false
@@ -162,7 +162,7 @@ func (a lockAssessor) assessHeld() Assessment {
 	mayHavePolled := func(pod cluster.Pod) bool {
 		return pod.HoldsOrCampaigns(a.Lock.Metadata.Name) && !pod.HasNeverPolled(a.Lock.Metadata.Name)
 	}
-	if a.Lock.ExpectsPolling() && !slices.ContainsFunc(a.Pods, mayHavePolled) {
+	if a.Lock.ExpectsAppToPoll() && !slices.ContainsFunc(a.Pods, mayHavePolled) {
 		why = "no pod has asked for it yet"
 	}
 	return Assessment{Group: Healthy, Why: why, HasCaveat: true}
@@ -197,27 +197,27 @@ func (a lockAssessor) assessStandbys() Assessment {
 		return a.assessHealthy()
 	case a.Lock.Spec.Holders > 1 && free > 0:
 		why, next := a.mostCommonReason(broken)
-		return Assessment{Group: NeedsAttention, Why: FormatCount(free, "slot") + " without a holder; " + why, Next: next}
+		return Assessment{Group: NeedsAttention, Why: FormatCount(free, "slot") + " without a holder; " + why, NextStep: next}
 	case isRemote:
-		return Assessment{Group: Healthy, Why: "no pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
+		return Assessment{Group: Healthy, Why: "no pod of this cluster can take over: " + broken[0].Why, NextStep: broken[0].NextStep}
 	case a.Lock.IsMultiCluster():
-		return Assessment{Group: Healthy, Why: "no other pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
+		return Assessment{Group: Healthy, Why: "no other pod of this cluster can take over: " + broken[0].Why, NextStep: broken[0].NextStep}
 	}
-	return Assessment{Group: Healthy, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
+	return Assessment{Group: Healthy, Why: "no other pod can take over: " + broken[0].Why, NextStep: broken[0].NextStep}
 }
 
 // assessHealthy returns the assessment of a working lock. It mentions lost redundancy, such as a cluster without a
 // standby or a Redis node that does not vote, because the next failure may stop the lock.
 func (a lockAssessor) assessHealthy() Assessment {
 	if why := NoStandbyMessage(a.Lock); why != "" {
-		return Assessment{Group: Healthy, Why: why, Next: a.describeLockCommand()}
+		return Assessment{Group: Healthy, Why: why, NextStep: a.describeLockCommand()}
 	}
 	if why := ClusterDisagreement(a.NodeSet); why != "" {
-		return Assessment{Group: Healthy, Why: why, Next: DescribeNodeSetCommand(*a.NodeSet)}
+		return Assessment{Group: Healthy, Why: why, NextStep: DescribeNodeSetCommand(*a.NodeSet)}
 	}
 	if a.NodeSet != nil {
 		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == cluster.False {
-			return Assessment{Group: Healthy, Why: all.Message, Next: DescribeNodeSetCommand(*a.NodeSet)}
+			return Assessment{Group: Healthy, Why: all.Message, NextStep: DescribeNodeSetCommand(*a.NodeSet)}
 		}
 	}
 	if len(a.Lock.Spec.Prefer) > 0 && a.Lock.Condition("Preferred").Status == cluster.False {
@@ -235,7 +235,7 @@ func (a lockAssessor) failoverTimeout() time.Duration {
 
 func (a lockAssessor) assessUnheld() Assessment {
 	timeout := a.failoverTimeout()
-	isLongUnheld := a.now.Sub(a.Lock.FreeSince()) >= timeout
+	isLongUnheld := a.now.Sub(a.Lock.UnheldSince()) >= timeout
 	switch {
 	case slices.ContainsFunc(a.activePods, isStandby):
 	case len(a.Lock.RemoteClustersWithCandidates()) > 0:
@@ -252,17 +252,17 @@ func (a lockAssessor) assessUnheld() Assessment {
 		}
 		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
 	}
-	if !slices.ContainsFunc(a.activePods, func(v PodVerdict) bool { return isStandby(v) && !a.hasResigned(v.Pod) }) {
+	if !slices.ContainsFunc(a.activePods, func(v PodVerdict) bool { return isStandby(v) && !a.mayBeInStandDown(v.Pod) }) {
 		return Assessment{Group: Idle, Why: "each pod has resigned, and may be waiting for the end of its standDown", HasCaveat: true}
 	}
 	first := filterVerdicts(a.activePods, isStandby)[0].Pod
 	return Assessment{Group: NeedsAttention, Why: "pods campaign, but none acquires it",
-		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
+		NextStep: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
-// hasResigned reports whether the pod resigned from its last term recently enough to still be in its standDown period.
+// mayBeInStandDown reports whether the pod resigned from its last term recently enough to still be in its standDown period.
 // Pods do not report that period, so this reads the history, where a resignation is the only release without a message.
-func (a lockAssessor) hasResigned(pod string) bool {
+func (a lockAssessor) mayBeInStandDown(pod string) bool {
 	const maxStandDown = 24 * time.Hour
 	var last cluster.Term
 	for _, term := range a.Lock.Status.History {
@@ -270,7 +270,7 @@ func (a lockAssessor) hasResigned(pod string) bool {
 			last = term
 		}
 	}
-	return last.Ended == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < maxStandDown
+	return last.EndReason == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < maxStandDown
 }
 
 // assessWithoutCandidate assesses a lock that no pod can acquire now. Having no pods at all is not a fault, because a
@@ -281,7 +281,7 @@ func (a lockAssessor) assessWithoutCandidate() Assessment {
 	}
 	if faulty := slices.Concat(a.podsInState(PodBroken), a.podsInState(PodPaused)); len(faulty) > 0 {
 		why, next := a.mostCommonReason(faulty)
-		return Assessment{Group: NeedsAttention, Why: why, Next: next}
+		return Assessment{Group: NeedsAttention, Why: why, NextStep: next}
 	}
 	why, _ := a.mostCommonReason(a.activePods)
 	return Assessment{Group: Idle, Why: why}
@@ -296,9 +296,9 @@ func (a lockAssessor) mostCommonReason(verdicts []PodVerdict) (why, next string)
 	}
 	most := slices.MaxFunc(verdicts, func(x, y PodVerdict) int { return counts[x.Why] - counts[y.Why] })
 	if len(a.activePods) == 1 {
-		return most.Why, most.Next
+		return most.Why, most.NextStep
 	}
-	return fmt.Sprintf("%d of %d pods: %s", counts[most.Why], len(a.activePods), most.Why), most.Next
+	return fmt.Sprintf("%d of %d pods: %s", counts[most.Why], len(a.activePods), most.Why), most.NextStep
 }
 
 func (a lockAssessor) podsInState(state PodState) []PodVerdict {

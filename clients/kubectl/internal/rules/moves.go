@@ -37,6 +37,6 @@ func GroupShardMoves(terms []TermWithGap) []ShardMove {
 func (m ShardMove) canInclude(term TermWithGap) bool {
 	isNear := func(a, b time.Time) bool { return a.Sub(b).Abs() <= shardMoveTolerance }
 	endsAlike := m.Until == nil && term.Until == nil || m.Until != nil && term.Until != nil && isNear(*m.Until, *term.Until)
-	return m.Pod == term.Pod && m.Ended == term.Ended && m.Message == term.Message && isNear(m.Since, term.Since) && endsAlike &&
+	return m.Pod == term.Pod && m.EndReason == term.EndReason && m.Message == term.Message && isNear(m.Since, term.Since) && endsAlike &&
 		!slices.Contains(m.Shards, term.SlotNumber())
 }

@@ -54,10 +54,10 @@ type PodVerdict struct {
 	Pod   string   `json:"pod"`
 	State PodState `json:"state"`
 	Why   string   `json:"why"`
-	// Next is a suggested command to run next, or "".
-	Next string `json:"next,omitempty"`
-	// NeedsPerson is whether the pod has a fault that needs the user's attention.
-	NeedsPerson bool `json:"needsPerson,omitempty"`
+	// NextStep is a suggested command to run next, or "".
+	NextStep string `json:"next,omitempty"`
+	// NeedsAttention is whether the pod has a fault that needs the user's attention.
+	NeedsAttention bool `json:"needsPerson,omitempty"`
 	// HasCaveat is whether Why names something that is not a fault, but keeps the pod from working normally.
 	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// CanTakeOver is whether a hand-over to this pod would work.
@@ -101,7 +101,7 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	if pod.Metadata.DeletionTimestamp != nil {
 		return PodVerdict{State: PodEnded, Why: "the pod is being deleted"}
 	}
-	if verdict, isNotInjected := d.diagnoseInjection(); isNotInjected {
+	if verdict, isNotInjected := d.diagnoseMissingInjection(); isNotInjected {
 		return verdict
 	}
 	switch sidecar := pod.SidecarStatus().State; {
@@ -123,8 +123,8 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	return d.diagnoseFromCondition()
 }
 
-// diagnoseInjection returns a verdict and true if the pod lacks the inject label or the sidecar.
-func (d podDiagnoser) diagnoseInjection() (PodVerdict, bool) {
+// diagnoseMissingInjection returns a verdict and true if the pod lacks the inject label or the sidecar.
+func (d podDiagnoser) diagnoseMissingInjection() (PodVerdict, bool) {
 	label := d.pod.Metadata.Labels[cluster.InjectLabel]
 	switch hasSidecar := d.pod.HasSidecar(); {
 	case label == "true" && hasSidecar:
@@ -164,10 +164,10 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		if d.lock.IsSharded() {
 			why = "shards " + why
 		}
-		return PodVerdict{State: PodHolding, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
-	case d.pod.LacksCPU(d.lock.Metadata.Name):
+		return PodVerdict{State: PodHolding, Why: why, NeedsAttention: true, NextStep: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
+	case d.pod.SidecarLacksCPU(d.lock.Metadata.Name):
 		return d.unlessContainerFails(brokenVerdict(lacksCPUMessage, logs))
-	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
+	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar keeps campaigning during a pause, and the Redis nodes reject it.
@@ -175,7 +175,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case report.Reason == cluster.Suspended && d.lock.IsRemoteStateUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
-		return PodVerdict{State: PodPaused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
+		return PodVerdict{State: PodPaused, Why: "its sidecar has not seen the end of the pause yet", NextStep: logs}
 	case d.pod.LacksWorker(d.lock.Metadata.Name):
 		return d.unlessContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
 	case report.Reason == cluster.Campaigning && d.pod.StartsWhenHeld() && !d.pod.ApplicationHasStarted():
@@ -184,11 +184,11 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		return d.unlessContainerFails(d.withCaveat(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == cluster.NoQuorum:
 		return d.startingOrBroken(report.Message, logs)
-	case cause == cluster.Stopping:
+	case cause == cluster.NotHeldStopping:
 		return PodVerdict{State: PodEnded, Why: "its sidecar stops"}
-	case cause == cluster.AwaitingEarlierLock:
+	case cause == cluster.NotHeldAwaitingEarlierLock:
 		return PodVerdict{State: PodWaiting, Why: "it waits for an earlier lock of its list"}
-	case cause == cluster.Unhealthy:
+	case cause == cluster.NotHeldUnhealthy:
 		return d.diagnoseUnhealthy()
 	}
 	return d.startingOrBroken(appendDetail(string(report.Reason), text), logs)
@@ -200,7 +200,7 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 		held.Why = FormatShards(d.lock.ShardsOf(d.pod.Metadata.Name))
 	}
 	fault, next := d.findFailingContainer()
-	if fault == "" && d.pod.LacksCPU(d.lock.Metadata.Name) {
+	if fault == "" && d.pod.SidecarLacksCPU(d.lock.Metadata.Name) {
 		fault, next = lacksCPUMessage, d.logsCommand(cluster.SidecarName)
 	}
 	lacksWorker := d.pod.LacksWorker(d.lock.Metadata.Name)
@@ -223,21 +223,21 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	if fault == "" {
 		return d.withCaveat(held)
 	}
-	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
+	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, NextStep: next, NeedsAttention: true}
 }
 
 // withCaveat adds a caveat to the verdict if the pod is failing, idle or unready, or lacks its readiness gate. It marks
 // no fault, because the operator decides when such a state degrades the lock.
 func (d podDiagnoser) withCaveat(verdict PodVerdict) PodVerdict {
 	switch name := d.lock.Metadata.Name; {
-	case d.pod.IsFailing(name):
+	case d.pod.ReportsContainersNotRunning(name):
 		verdict.Why += ", but it is failing: its containers do not run"
-	case d.lock.ExpectsPolling() && d.pod.HasNeverPolled(name):
+	case d.lock.ExpectsAppToPoll() && d.pod.HasNeverPolled(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
 	// A holder's readiness matters even without exposure, because the user's own Service may select the holder label.
-	case (d.lock.IsExposed() || verdict.State == PodHolding) && d.pod.Condition("ContainersReady").Status == cluster.False:
+	case (d.lock.HasServiceOrReadinessGate() || verdict.State == PodHolding) && d.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
-	case d.lock.IsExposed() && verdict.State == PodHolding && d.pod.Condition("Ready").Status == cluster.False:
+	case d.lock.HasServiceOrReadinessGate() && verdict.State == PodHolding && d.pod.Condition("Ready").Status == cluster.False:
 		verdict.Why += ", but it is not Ready"
 	case d.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !d.pod.HasReadinessGate(name):
 		verdict.Why += ", but it lacks the readiness gate"
@@ -310,7 +310,7 @@ func (d podDiagnoser) startingOrBroken(why, next string) PodVerdict {
 }
 
 func brokenVerdict(why, next string) PodVerdict {
-	return PodVerdict{State: PodBroken, Why: why, Next: next, NeedsPerson: true}
+	return PodVerdict{State: PodBroken, Why: why, NextStep: next, NeedsAttention: true}
 }
 
 func (d podDiagnoser) conditionType() string { return "holdfast.dev/" + d.lock.Metadata.Name }

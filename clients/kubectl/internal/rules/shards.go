@@ -12,13 +12,13 @@ import (
 
 // ShardSummary is the overall state of a lock's shards. PodVerdict.Shards lists the shards of each pod.
 type ShardSummary struct {
-	// Of is the shard count currently in effect.
-	Of int `json:"of"`
-	// Waiting is the spec's shard count if that differs. It takes effect when all pods have terminated.
-	Waiting      int   `json:"waiting,omitempty"`
-	WithoutOwner []int `json:"withoutOwner"`
-	// Restless are the flapping shards: they keep changing owner, possibly because a poison message crashes each one.
-	Restless []int `json:"restless"`
+	// ShardCount is the shard count currently in effect.
+	ShardCount int `json:"of"`
+	// PendingShardCount is the spec's shard count if that differs. It takes effect when all pods have terminated.
+	PendingShardCount int   `json:"waiting,omitempty"`
+	UnownedShards     []int `json:"withoutOwner"`
+	// FlappingShards are the flapping shards: they keep changing owner, possibly because a poison message crashes each one.
+	FlappingShards []int `json:"restless"`
 }
 
 // FormatRanges formats ascending numbers as ranges, such as "0-3, 7".
@@ -45,7 +45,7 @@ func FormatShards(numbers []int) string {
 	return strings.TrimSpace("shards " + FormatRanges(numbers))
 }
 
-func formatShardsWithVerb(numbers []int) string {
+func formatShardsWithHasOrHave(numbers []int) string {
 	if len(numbers) == 1 {
 		return FormatShards(numbers) + " has"
 	}
@@ -75,10 +75,10 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 	if !a.Lock.IsSharded() {
 		return nil
 	}
-	shards := ShardSummary{Of: a.Lock.ShardCount(), WithoutOwner: UnownedShards(a.Lock)}
-	shards.Restless, _ = a.flappingShards()
-	if a.Lock.Spec.Shards != shards.Of {
-		shards.Waiting = a.Lock.Spec.Shards
+	shards := ShardSummary{ShardCount: a.Lock.ShardCount(), UnownedShards: UnownedShards(a.Lock)}
+	shards.FlappingShards, _ = a.flappingShards()
+	if a.Lock.Spec.Shards != shards.ShardCount {
+		shards.PendingShardCount = a.Lock.Spec.Shards
 	}
 	return &shards
 }
@@ -99,7 +99,7 @@ func (a lockAssessor) flappingShards() (shards []int, times int) {
 	for shard := range a.Lock.ShardCount() {
 		changes, crashes := 0, 0
 		for _, term := range a.Lock.Status.History {
-			if term.SlotNumber() != shard || term.Until == nil || term.Ended == cluster.EndedPodDeleted || term.Ended == cluster.EndedSuspended || a.now.Sub(*term.Until) > flappingWindow {
+			if term.SlotNumber() != shard || term.Until == nil || term.EndReason == cluster.EndedPodDeleted || term.EndReason == cluster.EndedSuspended || a.now.Sub(*term.Until) > flappingWindow {
 				continue
 			}
 			if changes++; a.endedInCrash(term) {
@@ -124,7 +124,7 @@ func (a lockAssessor) endedInCrash(term cluster.Term) bool {
 		end := state.Terminated
 		return end != nil && end.ExitCode != 0 && !end.FinishedAt.Before(term.Since) && !end.FinishedAt.After(*term.Until)
 	}
-	return term.Ended == cluster.EndedVanished || term.Ended == cluster.EndedUnhealthy || slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool {
+	return term.EndReason == cluster.EndedVanished || term.EndReason == cluster.EndedUnhealthy || slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool {
 		return pod.Metadata.Name == term.Pod && slices.ContainsFunc(pod.Status.ContainerStatuses, func(container cluster.ContainerStatus) bool {
 			return crashedDuringTerm(container.State) || crashedDuringTerm(container.LastState)
 		})
@@ -133,15 +133,15 @@ func (a lockAssessor) endedInCrash(term cluster.Term) bool {
 
 func (a lockAssessor) assessShardCountChange() Assessment {
 	return Assessment{Group: NeedsAttention,
-		Why:  a.Lock.Condition("Ready").Message,
-		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " wait --for=condition=Ready --timeout=5m dlock/" + a.Lock.Metadata.Name}
+		Why:      a.Lock.Condition("Ready").Message,
+		NextStep: "kubectl -n " + a.Lock.Metadata.Namespace + " wait --for=condition=Ready --timeout=5m dlock/" + a.Lock.Metadata.Name}
 }
 
 // assessShards assesses a sharded lock that is Ready.
 func (a lockAssessor) assessShards() Assessment {
 	if flapping, times := a.flappingShards(); len(flapping) > 0 {
-		return Assessment{Group: NeedsAttention, Next: a.pluginCommand(fmt.Sprintf("history %s --shard %d", a.Lock.Metadata.Name, flapping[0])),
-			Why: fmt.Sprintf("%s lost an owner %d times in 10 min, which points to a poison message", formatShardsWithVerb(flapping), times)}
+		return Assessment{Group: NeedsAttention, NextStep: a.pluginCommand(fmt.Sprintf("history %s --shard %d", a.Lock.Metadata.Name, flapping[0])),
+			Why: fmt.Sprintf("%s lost an owner %d times in 10 min, which points to a poison message", formatShardsWithHasOrHave(flapping), times)}
 	}
 	free := UnownedShards(a.Lock)
 	if a.PodsUnknown {
@@ -153,10 +153,10 @@ func (a lockAssessor) assessShards() Assessment {
 	}
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
 		why, next := a.mostCommonReason(broken)
-		return Assessment{Group: Healthy, Why: "all shards have an owner; " + why, Next: next}
+		return Assessment{Group: Healthy, Why: "all shards have an owner; " + why, NextStep: next}
 	}
 	result := a.assessHealthy()
-	if pollers := len(a.pollingPods()); result.Why == "" && pollers > a.Lock.ShardCount() {
+	if pollers := len(a.holdersAndStandbys()); result.Why == "" && pollers > a.Lock.ShardCount() {
 		result.Why = fmt.Sprintf("%d pods share %d shards, so more pods add no speed", pollers, a.Lock.ShardCount())
 	}
 	return result
@@ -168,18 +168,18 @@ func (a lockAssessor) assessShardsFromStatus(free []int) Assessment {
 	switch {
 	case len(a.Lock.Holders()) == 0:
 		return Assessment{Group: Idle, Why: "its pods are unknown"}
-	case len(free) > 0 && a.now.Sub(a.Lock.FreeSince()) >= a.failoverTimeout():
-		return Assessment{Group: NeedsAttention, Why: formatShardsWithVerb(free) + " no owner; its pods are unknown", Next: a.describeLockCommand()}
+	case len(free) > 0 && a.now.Sub(a.Lock.UnheldSince()) >= a.failoverTimeout():
+		return Assessment{Group: NeedsAttention, Why: formatShardsWithHasOrHave(free) + " no owner; its pods are unknown", NextStep: a.describeLockCommand()}
 	}
 	return Assessment{Group: Healthy, Why: "its pods are unknown"}
 }
 
-func (a lockAssessor) pollingPods() []PodVerdict {
+func (a lockAssessor) holdersAndStandbys() []PodVerdict {
 	return slices.Concat(a.podsInState(PodHolding), a.podsInState(PodStandby))
 }
 
 func (a lockAssessor) assessUnownedShards(free []int) Assessment {
-	lack, pollers := formatShardsWithVerb(free)+" no owner", a.pollingPods()
+	lack, pollers := formatShardsWithHasOrHave(free)+" no owner", a.holdersAndStandbys()
 	if len(free) == a.Lock.ShardCount() {
 		lack = "no shard has an owner"
 	}
@@ -194,7 +194,7 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 		return slices.ContainsFunc(pollers, func(v PodVerdict) bool { return v.Pod == pod.Metadata.Name }) &&
 			a.now.Sub(pod.LockCondition(a.Lock.Metadata.Name).LastTransitionTime) >= a.failoverTimeout()
 	}
-	if a.now.Sub(a.Lock.FreeSince()) < a.failoverTimeout() || !slices.ContainsFunc(a.Pods, hasHadTime) {
+	if a.now.Sub(a.Lock.UnheldSince()) < a.failoverTimeout() || !slices.ContainsFunc(a.Pods, hasHadTime) {
 		if len(a.Lock.Holders()) == 0 {
 			return Assessment{Group: Idle, Why: "pods are about to acquire its shards"}
 		}
@@ -208,7 +208,7 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 		fault, next = a.mostCommonReason(broken)
 		why = lack + "; " + fault + "; the others send more=false, or their sidecars lack CPU"
 	}
-	return Assessment{Group: NeedsAttention, Why: why, Next: next}
+	return Assessment{Group: NeedsAttention, Why: why, NextStep: next}
 }
 
 // diagnoseWithoutShard diagnoses a pod that owns no shard from its lock condition.
@@ -217,7 +217,7 @@ func (d podDiagnoser) diagnoseWithoutShard(report cluster.Condition) PodVerdict 
 	switch {
 	case report.Reason == cluster.Campaigning:
 		return d.unlessContainerFails(PodVerdict{State: PodStandby, Why: "takes part, and has no shard"})
-	case cause == cluster.NotPolling:
+	case cause == cluster.NotHeldNotPolling:
 		return d.unlessContainerFails(d.startingOrBroken("its application does not ask for shards with GET /v1/locks/"+d.lock.Metadata.Name,
 			d.kubectlCommand("logs "+d.pod.Metadata.Name)))
 	}

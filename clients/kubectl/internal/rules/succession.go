@@ -27,9 +27,9 @@ type Succession struct {
 	Lock cluster.Lock
 	// Pods are all pods that name the lock.
 	Pods []cluster.Pod
-	// Cordoned names the cordoned Kubernetes nodes, and Outdated the pods with an old revision. Each is empty if
+	// CordonedNodes names the cordoned Kubernetes nodes, and Outdated the pods with an old revision. Each is empty if
 	// unknown.
-	Cordoned, Outdated []string
+	CordonedNodes, OutdatedPods []string
 }
 
 // CanTakeOver reports whether a pod is campaigning for the lock, and could work with it.
@@ -40,14 +40,14 @@ func (s Succession) CanTakeOver(pod cluster.Pod) bool {
 // IsFitToHold reports whether a pod is healthy enough to work with the lock, whether it is a standby or the holder.
 func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
-		!s.WouldYield(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
+		!s.WouldPassLockToPollingPod(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
 }
 
-// WouldYield reports whether the pod's sidecar would pass the lock on by itself, because its application has never
+// WouldPassLockToPollingPod reports whether the pod's sidecar would pass the lock on by itself, because its application has never
 // polled for the lock while another pod's does.
-func (s Succession) WouldYield(pod cluster.Pod) bool {
+func (s Succession) WouldPassLockToPollingPod(pod cluster.Pod) bool {
 	name := s.Lock.Metadata.Name
-	return s.Lock.ExpectsPolling() && pod.HasNeverPolled(name) &&
+	return s.Lock.ExpectsAppToPoll() && pod.HasNeverPolled(name) &&
 		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsPolling(name) })
 }
 
@@ -73,11 +73,11 @@ func CompareTrueFirst(a, b bool) int {
 }
 
 func (s Succession) isCordoned(pod cluster.Pod) bool {
-	return slices.Contains(s.Cordoned, pod.Spec.NodeName)
+	return slices.Contains(s.CordonedNodes, pod.Spec.NodeName)
 }
 
 func (s Succession) isOutdated(pod cluster.Pod) bool {
-	return slices.Contains(s.Outdated, pod.Metadata.Name)
+	return slices.Contains(s.OutdatedPods, pod.Metadata.Name)
 }
 
 // HandOverCause is a reason for which the operator moves a lock to another pod.
@@ -98,7 +98,7 @@ var HandOverCauses = []HandOverCause{CauseUnready, CauseCordon, CauseRollout, Ca
 // The cause is "" if the lock would stay.
 func (s Succession) PredictHandOver(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, HandOverCause) {
 	for _, cause := range HandOverCauses {
-		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFitToHold(pod) || !s.isBetter(pod, holder, cause) })
+		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFitToHold(pod) || !s.isBetterThanHolder(pod, holder, cause) })
 		if len(better) > 0 && (cause == CauseRollout || !KeepsRunningAfterLockLoss(holder) && !FailsJobOnLockLoss(holder)) {
 			return slices.MinFunc(better, s.Compare), cause
 		}
@@ -106,15 +106,15 @@ func (s Succession) PredictHandOver(holder cluster.Pod, standbys []cluster.Pod) 
 	return cluster.Pod{}, ""
 }
 
-func (s Succession) isBetter(pod, holder cluster.Pod, cause HandOverCause) bool {
+func (s Succession) isBetterThanHolder(pod, holder cluster.Pod, cause HandOverCause) bool {
 	switch cause {
 	case CauseUnready:
-		return s.Lock.IsExposed() && !s.Lock.Spec.KeepIdleHolder && holder.Condition("ContainersReady").Status == cluster.False &&
+		return s.Lock.HasServiceOrReadinessGate() && !s.Lock.Spec.KeepIdleHolder && holder.Condition("ContainersReady").Status == cluster.False &&
 			!s.runsOnlyAsHolder(holder) && !s.runsOnlyAsHolder(pod)
 	case CauseCordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
 	case CauseRollout:
-		return (s.Lock.IsExposed() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
+		return (s.Lock.HasServiceOrReadinessGate() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
 			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
 	case CausePreference:
 		return PreferenceRank(s.Lock, pod) < PreferenceRank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)

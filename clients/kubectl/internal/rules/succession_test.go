@@ -35,10 +35,10 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 		for _, name := range slices.Sorted(maps.Keys(each.Pods)) {
 			traits := each.Pods[name]
 			if slices.Contains(traits, "cordoned") {
-				s.Cordoned = append(s.Cordoned, name)
+				s.CordonedNodes = append(s.CordonedNodes, name)
 			}
 			if strings.Contains(fmt.Sprint(each.Pods), "new") && !slices.Contains(traits, "new") {
-				s.Outdated = append(s.Outdated, name)
+				s.OutdatedPods = append(s.OutdatedPods, name)
 			}
 			if pod := podWithTraits(t, name, traits); name != "holder" && s.CanTakeOver(pod) {
 				able = append(able, pod)

@@ -44,9 +44,9 @@ func TermHistory(lock cluster.Lock, events []cluster.ObjectEvent) []TermWithGap 
 			// The end of the previous term was not recorded, so the gap is unknown: its pod may have crashed long
 			// before.
 			terms[index].Until = &known[i].Since
-		} else if exists && !mayHideRemoteTerms(lock, terms[index].Term, next) {
+		} else if exists && !mayHaveUnrecordedRemoteTerms(lock, terms[index].Term, next) {
 			gap := max(0, int64(next.Since.Sub(*terms[index].Until)/time.Second))
-			term.GapSeconds, term.AfterPause = &gap, terms[index].Ended == cluster.EndedSuspended
+			term.GapSeconds, term.AfterPause = &gap, terms[index].EndReason == cluster.EndedSuspended
 		}
 		last[next.SlotNumber()] = i
 		terms = append(terms, term)

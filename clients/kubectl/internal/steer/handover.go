@@ -80,7 +80,7 @@ func (c *handOverCommand) complete(operands []string, word cli.ResourceName) []s
 
 // podsOfLock returns, for shell completion, the matching pods of the lock that the first operand names.
 func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdict) bool) (pods []string) {
-	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.LabelledPods); err == nil {
+	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.PodsWithInjectLabel); err == nil {
 		for _, verdict := range s.Assess(lock).Pods {
 			if keep(verdict) {
 				pods = append(pods, verdict.Pod)
@@ -94,7 +94,7 @@ func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdi
 // hand-over works while the operator is down.
 func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(input, survey.LabelledPods)
+	s, lock, err := c.ReadLock(input, survey.PodsWithInjectLabel)
 	if err != nil {
 		return err
 	} else if err := s.RequirePods(); err != nil && c.toCluster == "" {
@@ -131,7 +131,7 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 		return err
 	}
 	candidates := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
-	succession := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedNodes(), Outdated: api.OutdatedPods(pods)}
+	succession := rules.Succession{Lock: lock, Pods: pods, CordonedNodes: api.CordonedNodes(), OutdatedPods: api.OutdatedPods(pods)}
 	chosen, err := chooseSuccessor(s, succession, holder, candidates, wanted)
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ type holderAndToken struct{ pod, token string }
 // findNewHolder returns the pod that has acquired the lock since the request, or an error that says what is still
 // pending. It prefers the requested successor, because another slot may change its holder at the same time.
 func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (holderAndToken, error) {
-	pods, err := api.LabelledPods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
+	pods, err := api.PodsWithInjectLabel(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
 		return holderAndToken{}, err
 	}
@@ -220,21 +220,21 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 		}
 	}
 	if isAmong(current, holder) {
-		return holderAndToken{}, cmp.Or(checkContradictedPods(api, lock, holder, holder.Metadata.Name),
+		return holderAndToken{}, cmp.Or(failIfRedisContradictsPods(api, lock, holder, holder.Metadata.Name),
 			fmt.Errorf("%s still reports that it holds %s", holder.Metadata.Name, name))
 	}
 	if current = slices.DeleteFunc(current, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(current) == 0 {
-		return holderAndToken{}, cmp.Or(checkContradictedPods(api, lock, holder, holder.Metadata.Name, successor),
+		return holderAndToken{}, cmp.Or(failIfRedisContradictsPods(api, lock, holder, holder.Metadata.Name, successor),
 			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}
 	newHolder := current[max(0, slices.Index(podNames(current), successor))]
 	return holderAndToken{newHolder.Metadata.Name, newHolder.FencingToken(name)}, nil
 }
 
-// checkContradictedPods returns a permanentError if Redis contradicts the last report of one of these pods. A sidecar
+// failIfRedisContradictsPods returns a permanentError if Redis contradicts the last report of one of these pods. A sidecar
 // that cannot patch its pod still hands over and acquires, but only the operator can see that, so waiting for the pod's
 // condition would be futile.
-func checkContradictedPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
+func failIfRedisContradictsPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
 	current, err := api.RereadLock(lock)
 	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsPod) {
 		return nil

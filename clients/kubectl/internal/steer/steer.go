@@ -63,11 +63,11 @@ func warnManifestConflict(out io.Writer, tool, field, effect string) {
 }
 
 // acceptFlag is the value of --accept. Its only value, "unguarded", names the same risk as in the upgrade command.
-type acceptFlag struct{ isUnguardedAccepted bool }
+type acceptFlag struct{ acceptsRunningWithoutLock bool }
 
 func (c *acceptFlag) register(flags *pflag.FlagSet) {
 	flags.Func("accept", "With `unguarded`, also ask a WhenHeld pod; it hands over when its application next asks for the lock", func(word string) error {
-		if c.isUnguardedAccepted = word == "unguarded"; !c.isUnguardedAccepted {
+		if c.acceptsRunningWithoutLock = word == "unguarded"; !c.acceptsRunningWithoutLock {
 			return errors.New("write unguarded")
 		}
 		return nil
@@ -80,7 +80,7 @@ func (c acceptFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) err
 	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}
-	if !rules.KeepsRunningAfterLockLoss(holder) || c.isUnguardedAccepted {
+	if !rules.KeepsRunningAfterLockLoss(holder) || c.acceptsRunningWithoutLock {
 		return nil
 	}
 	return fmt.Errorf("%s has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock\n"+

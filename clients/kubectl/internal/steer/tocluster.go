@@ -41,7 +41,7 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 		warnManifestConflict(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
-	if c.isUnguardedAccepted {
+	if c.acceptsRunningWithoutLock {
 		// Request the hand-over from the pod directly. The operator never does if the application would keep running.
 		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
 			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
@@ -86,7 +86,7 @@ func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster
 		return fmt.Errorf("no pod of cluster %s can take %s over; with its context, see kubectl holdfast --context CONTEXT status %v", c.toCluster, name, lock)
 	case len(local) > 0:
 		return c.checkLockLossAccepted(c.Out, local[0])
-	case c.isUnguardedAccepted:
+	case c.acceptsRunningWithoutLock:
 		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.SanitizeLine(lock.Holders()[0].Cluster))
 	}
 	return nil
@@ -113,7 +113,7 @@ func checkClusterMoveDone(lock cluster.Lock, request string) error {
 // remoteHolderError returns the error, with advice, for a hand-over of a lock that another cluster holds.
 func remoteHolderError(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
-		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), toClusterCommand(lock, lock.Status.Cluster))
+		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), handOverToClusterCommand(lock, lock.Status.Cluster))
 }
 
 // parseRemoteCluster returns the name of another cluster if the user has written "cluster" or "pod.cluster" as the
@@ -123,7 +123,7 @@ func parseRemoteCluster(lock cluster.Lock, wanted string) (string, bool) {
 	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
 }
 
-func toClusterCommand(lock cluster.Lock, name string) string {
+func handOverToClusterCommand(lock cluster.Lock, name string) string {
 	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.SanitizeLine(name))
 }
 

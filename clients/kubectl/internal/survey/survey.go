@@ -30,9 +30,9 @@ type Resource int
 
 // The resources. A command requests at most one of the three that list pods.
 const (
-	LabelledPods Resource = iota
-	// PodsWithLocks also finds the pods that name a lock but lack the label.
-	PodsWithLocks
+	PodsWithInjectLabel Resource = iota
+	// PodsNamingLocks also finds the pods that name a lock but lack the label.
+	PodsNamingLocks
 	AllPods
 	NodeSets
 	OperatorLease
@@ -46,10 +46,10 @@ type Survey struct {
 	Locks              []cluster.Lock
 	Pods               []cluster.Pod
 	NodeSets           []cluster.NodeSet
-	Leases             []cluster.Lease
+	OperatorLeases     []cluster.Lease
 	IsNamespaceMissing bool
 
-	PodsErr, NodeSetsErr, ClusterSetErr, LeasesErr, NamespaceErr error
+	PodsErr, NodeSetsErr, DefaultNodeSetErr, OperatorLeasesErr, NamespaceErr error
 
 	podsByLock map[string][]cluster.Pod
 }
@@ -82,17 +82,17 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resour
 	calls := []func(){func() { s.Locks, err = api.Locks(scope) }}
 	for _, resource := range resources {
 		switch resource {
-		case LabelledPods:
-			calls = append(calls, func() { s.Pods, s.PodsErr = api.LabelledPods(scope, "") })
-		case PodsWithLocks:
-			calls = append(calls, func() { s.Pods, s.PodsErr = listPodsWithLocks(api, scope) })
+		case PodsWithInjectLabel:
+			calls = append(calls, func() { s.Pods, s.PodsErr = api.PodsWithInjectLabel(scope, "") })
+		case PodsNamingLocks:
+			calls = append(calls, func() { s.Pods, s.PodsErr = listPodsNamingLocks(api, scope) })
 		case AllPods:
 			calls = append(calls, func() { s.Pods, s.PodsErr = api.AllPods(scope) })
 		case NodeSets:
 			calls = append(calls, func() { s.NodeSets, s.NodeSetsErr = api.NodeSets(scope) },
-				func() { clusterSets, s.ClusterSetErr = api.ClusterNodeSets() })
+				func() { clusterSets, s.DefaultNodeSetErr = api.DefaultNodeSets() })
 		case OperatorLease:
-			calls = append(calls, func() { s.Leases, s.LeasesErr = api.OperatorLeases() })
+			calls = append(calls, func() { s.OperatorLeases, s.OperatorLeasesErr = api.OperatorLeases() })
 		}
 	}
 	// Take the time before the requests, so that a slow list of pods does not make the operator's Lease look stale.
@@ -136,13 +136,13 @@ func (s *Survey) SetPods(pods []cluster.Pod) {
 	}
 }
 
-func listPodsWithLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, error) {
+func listPodsNamingLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, error) {
 	if !scope.All {
 		return api.AllPods(scope)
 	}
 	var labelled, others []cluster.Pod
 	var err, othersErr error
-	RunConcurrently(func() { labelled, err = api.LabelledPods(scope, "") }, func() { others, othersErr = api.UnlabelledPods(scope) })
+	RunConcurrently(func() { labelled, err = api.PodsWithInjectLabel(scope, "") }, func() { others, othersErr = api.PodsMissingInjectLabel(scope) })
 	return append(labelled, others...), cmp.Or(err, othersErr)
 }
 
@@ -199,7 +199,7 @@ func (s *Survey) DisplayName(object cluster.Metadata) string {
 // LockSnapshot returns a lock with its pods and node set, as input for package rules.
 func (s *Survey) LockSnapshot(lock cluster.Lock) rules.LockSnapshot {
 	snapshot := rules.LockSnapshot{Lock: lock, Pods: s.podsByLock[lock.String()], PodsUnknown: s.PodsErr != nil}
-	if i := slices.IndexFunc(s.NodeSets, func(set cluster.NodeSet) bool { return set.Serves(lock) }); i >= 0 {
+	if i := slices.IndexFunc(s.NodeSets, func(set cluster.NodeSet) bool { return set.IsUsedBy(lock) }); i >= 0 {
 		snapshot.NodeSet = &s.NodeSets[i]
 	}
 	return snapshot
@@ -218,16 +218,16 @@ func (s *Survey) RequirePods() error {
 	return nil
 }
 
-// IsLeaseStale reports whether the operator's Lease has not been renewed for so long that the operator must be down.
-func (s *Survey) IsLeaseStale(lease cluster.Lease) bool {
+// IsOperatorLeaseStale reports whether the operator's Lease has not been renewed for so long that the operator must be down.
+func (s *Survey) IsOperatorLeaseStale(lease cluster.Lease) bool {
 	return s.Now.Sub(lease.Spec.RenewTime) > operatorLeaseStaleAge
 }
 
 // Warnings returns the messages that say why the survey may be stale or incomplete.
 func (s *Survey) Warnings() []string {
 	warnings := []string{}
-	for _, lease := range s.Leases {
-		if s.IsLeaseStale(lease) {
+	for _, lease := range s.OperatorLeases {
+		if s.IsOperatorLeaseStale(lease) {
 			warnings = append(warnings, "The operator has been away for "+rules.FormatElapsed(lease.Spec.RenewTime, s.Now)+
 				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.KubectlFlag())
 		}

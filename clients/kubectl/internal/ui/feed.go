@@ -35,22 +35,22 @@ type snapshotSource struct {
 	forbiddenByPath sync.Map
 
 	// mutex guards the fields below.
-	mutex             sync.Mutex
-	locks             objectCache[cluster.Lock]
-	pods              objectCache[cluster.Pod]
-	nodeSets          []cluster.NodeSet
-	events            []cluster.ObjectEvent
-	eventsForbidden   bool
-	operatorDownSince time.Time
-	hasPolled         bool
-	// lastLiveTime is the API server's time of the last snapshot that was not stale.
-	lastLiveTime time.Time
+	mutex                sync.Mutex
+	locks                objectCache[cluster.Lock]
+	pods                 objectCache[cluster.Pod]
+	nodeSets             []cluster.NodeSet
+	events               []cluster.ObjectEvent
+	eventsForbidden      bool
+	operatorDownSince    time.Time
+	hasFinishedFirstPoll bool
+	// lastFreshSnapshotTime is the API server's time of the last snapshot that was not stale.
+	lastFreshSnapshotTime time.Time
 }
 
 // startSnapshotSource starts the watches and polls, which run until ctx is done. The label selector applies to locks,
 // and may be empty.
 func startSnapshotSource(ctx context.Context, get getStreamFunc, namespace, selector string) *snapshotSource {
-	f := &snapshotSource{api: &apiClient{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), lastLiveTime: time.Now()}
+	f := &snapshotSource{api: &apiClient{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), lastFreshSnapshotTime: time.Now()}
 	go watcher[cluster.Lock]{
 		api: f.api, target: listTarget{path: f.resourcePath(holdfastAPIPath, "distributedlocks"), labels: selector},
 		metadata: func(lock cluster.Lock) cluster.Metadata { return lock.Metadata },
@@ -95,7 +95,7 @@ func (f *snapshotSource) poll(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		survey.RunConcurrently(func() { f.pollNodeSets(ctx) }, func() { f.pollEvents(ctx) }, func() { f.pollLease(ctx) })
-		f.update(func() { f.hasPolled = true })
+		f.update(func() { f.hasFinishedFirstPoll = true })
 		select {
 		case <-ctx.Done():
 		case <-time.After(pollInterval):
@@ -154,15 +154,15 @@ func (f *snapshotSource) pollLease(ctx context.Context) {
 	var awaySince time.Time
 	if len(leases) > 0 {
 		newest := slices.MaxFunc(leases, func(a, b cluster.Lease) int { return a.Spec.RenewTime.Compare(b.Spec.RenewTime) })
-		if (&survey.Survey{Now: f.api.serverTime()}).IsLeaseStale(newest) {
+		if (&survey.Survey{Now: f.api.serverTime()}).IsOperatorLeaseStale(newest) {
 			awaySince = newest.Spec.RenewTime
 		}
 	}
 	f.update(func() { f.operatorDownSince = awaySince })
 }
 
-// snapshot diagnoses the cached locks. With awaitsPoll, the result has no locks until the first poll has finished.
-func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
+// snapshot diagnoses the cached locks. With waitForFirstPoll, the result has no locks until the first poll has finished.
+func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	// A 403 makes the snapshot incomplete, but not stale.
@@ -170,11 +170,11 @@ func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
 	isStale := isBroken(f.locks.lastFailure) || isBroken(f.pods.lastFailure)
 	// A stale snapshot keeps its old time. Otherwise it would claim that the holders still hold their locks.
 	if !isStale {
-		f.lastLiveTime = f.api.serverTime()
+		f.lastFreshSnapshotTime = f.api.serverTime()
 	}
-	result := snapshot{Now: f.lastLiveTime, Old: isStale, Notes: f.warnings(), OperatorAwaySince: f.operatorDownSince}
+	result := snapshot{Now: f.lastFreshSnapshotTime, IsStale: isStale, Warnings: f.warnings(), OperatorDownSince: f.operatorDownSince}
 	// Omit the locks until their pods are listed too, or they would look faulty.
-	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.lastFailure == nil || awaitsPoll && !f.hasPolled {
+	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.lastFailure == nil || waitForFirstPoll && !f.hasFinishedFirstPoll {
 		return result
 	}
 	known := survey.Survey{NodeSets: f.nodeSets}
@@ -187,7 +187,7 @@ func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
 	for uid, lock := range f.locks.byUID {
 		lockSnapshot := known.LockSnapshot(lock)
 		lockSnapshot.PodsUnknown = f.pods.byUID == nil
-		result.Locks[lock.String()] = newLockView(lockSnapshot, events[uid], f.lastLiveTime)
+		result.Locks[lock.String()] = newLockView(lockSnapshot, events[uid], f.lastFreshSnapshotTime)
 	}
 	return result
 }

@@ -16,9 +16,9 @@ import (
 // this file and ./holdfast local.
 type snapshot struct {
 	Now               time.Time            `json:"now"`
-	Old               bool                 `json:"old,omitempty"`
-	Notes             []string             `json:"notes,omitempty"`
-	OperatorAwaySince time.Time            `json:"operatorAwaySince,omitzero"`
+	IsStale           bool                 `json:"old,omitempty"`
+	Warnings          []string             `json:"notes,omitempty"`
+	OperatorDownSince time.Time            `json:"operatorAwaySince,omitzero"`
 	Locks             map[string]*lockView `json:"locks,omitzero"`
 }
 
@@ -34,20 +34,20 @@ type lockView struct {
 
 	rules.Assessment
 	// Pods shadows Assessment.Pods.
-	Pods        []podView `json:"pods"`
-	PodsUnknown bool      `json:"podsUnknown,omitempty"`
-	ForJobs     bool      `json:"forJobs,omitempty"`
-	Preferred   string    `json:"preferred,omitempty"`
+	Pods         []podView `json:"pods"`
+	PodsUnknown  bool      `json:"podsUnknown,omitempty"`
+	IsUsedByJobs bool      `json:"forJobs,omitempty"`
+	Preferred    string    `json:"preferred,omitempty"`
 
 	Holders       []cluster.Term      `json:"holders"`
 	HolderUnknown bool                `json:"holderUnknown,omitempty"`
-	FreeSince     time.Time           `json:"freeSince,omitzero"`
+	UnheldSince   time.Time           `json:"freeSince,omitzero"`
 	PausedSince   *time.Time          `json:"pausedSince,omitempty"`
-	Turns         []rules.TermWithGap `json:"turns"`
+	Terms         []rules.TermWithGap `json:"turns"`
 	Transitions   int                 `json:"transitions"`
 
-	Redis   redisView         `json:"redis"`
-	Sharing *multiClusterView `json:"sharing,omitempty"`
+	Redis        redisView         `json:"redis"`
+	MultiCluster *multiClusterView `json:"sharing,omitempty"`
 }
 
 type podView struct {
@@ -58,10 +58,10 @@ type podView struct {
 }
 
 type redisView struct {
-	NodeSet string          `json:"nodeSet,omitempty"`
-	Votes   string          `json:"votes,omitempty"`
-	Quorum  int             `json:"quorum,omitempty"`
-	Nodes   []redisNodeView `json:"nodes,omitempty"`
+	NodeSet            string          `json:"nodeSet,omitempty"`
+	VotingNodesSummary string          `json:"votes,omitempty"`
+	Quorum             int             `json:"quorum,omitempty"`
+	Nodes              []redisNodeView `json:"nodes,omitempty"`
 }
 
 type redisNodeView struct {
@@ -71,12 +71,12 @@ type redisNodeView struct {
 }
 
 type multiClusterView struct {
-	Here            string        `json:"here"`
-	Clusters        []clusterView `json:"clusters"`
-	Blind           bool          `json:"blind,omitempty"`
-	PausedElsewhere bool          `json:"pausedElsewhere,omitempty"`
-	Faults          []string      `json:"faults,omitempty"`
-	PendingHandOver *string       `json:"pendingHandOver,omitempty"`
+	LocalCluster         string        `json:"here"`
+	Clusters             []clusterView `json:"clusters"`
+	IsRemoteStateUnknown bool          `json:"blind,omitempty"`
+	PausedElsewhere      bool          `json:"pausedElsewhere,omitempty"`
+	Faults               []string      `json:"faults,omitempty"`
+	PendingHandOver      *string       `json:"pendingHandOver,omitempty"`
 }
 
 type clusterView struct {
@@ -92,21 +92,21 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 		Mode: lock.Spec.Mode, Slots: cmp.Or(lock.Spec.Holders, 1), Suspend: lock.Spec.Suspend,
 		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
 		Assessment: rules.Assess(lockSnapshot, now), Pods: []podView{}, PodsUnknown: lockSnapshot.PodsUnknown, Preferred: rules.FormatPreferredCondition(lock),
-		Holders: append([]cluster.Term{}, lock.Holders()...), FreeSince: lock.FreeSince(),
-		Turns: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
-		Redis: redisView{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
+		Holders: append([]cluster.Term{}, lock.Holders()...), UnheldSince: lock.UnheldSince(),
+		Terms: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
+		Redis: redisView{NodeSet: lock.Spec.NodeSet, VotingNodesSummary: lock.Condition("NodeSetReady").Message},
 	}
 	shown.HolderUnknown = lock.IsRemoteStateUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 	if lock.IsPaused() {
 		shown.PausedSince = new(lock.Condition("Suspended").LastTransitionTime)
 	}
-	if shown.Next == "" && lock.IsMutex() {
-		shown.Next = "kubectl holdfast keys " + shown.Name + " -n " + shown.Namespace
+	if shown.NextStep == "" && lock.IsMutex() {
+		shown.NextStep = "kubectl holdfast keys " + shown.Name + " -n " + shown.Namespace
 	}
 	nodeOf := map[string]string{}
 	for _, pod := range lockSnapshot.Pods {
 		nodeOf[pod.Metadata.Name] = pod.Spec.NodeName
-		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
+		shown.IsUsedByJobs = shown.IsUsedByJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
 	for _, verdict := range shown.Assessment.Pods {
 		pod := podView{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPodCommand(lock, verdict)}
@@ -122,14 +122,14 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 		}
 	}
 	if lock.IsMultiCluster() {
-		shown.Sharing = newMultiClusterView(lock, lockSnapshot.NodeSet, shown.Why)
+		shown.MultiCluster = newMultiClusterView(lock, lockSnapshot.NodeSet, shown.Why)
 	}
 	return shown
 }
 
 // newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that why already mentions.
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
-	s := &multiClusterView{Here: lock.Status.Cluster, Clusters: []clusterView{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
+	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsRemoteStateUnknown: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
 		s.Clusters = append(s.Clusters, clusterView{each, rules.ClusterRole(lock, each), handOverToClusterCommand(lock, each)})
 	}

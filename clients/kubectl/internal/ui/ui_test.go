@@ -156,7 +156,7 @@ func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
 	} {
 		all := (&fakeAPIServer{lists: recentLockList, failureStatuses: refusals}).collectSnapshots(t, "?namespace=shop")
 		last, isOld := all[len(all)-1], strings.Contains(note, "is old")
-		if len(last.Notes) != 1 || !strings.HasPrefix(last.Notes[0], note) || last.Old != isOld || last.Now.Sub(all[0].Now) < time.Second != isOld {
+		if len(last.Warnings) != 1 || !strings.HasPrefix(last.Warnings[0], note) || last.IsStale != isOld || last.Now.Sub(all[0].Now) < time.Second != isOld {
 			t.Errorf("%v gives %+v", refusals, last)
 		}
 	}

@@ -147,7 +147,7 @@ func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 		u.mutex.Lock()
 		defer u.mutex.Unlock()
 		tried := imageVariant{c.image, usesSharedMemory(c.modelPod)}
-		u.planner.cannotResume[tried] = u.planner.cannotResume[tried] || !resumes
+		u.planner.cannotResumeLeases[tried] = u.planner.cannotResumeLeases[tried] || !resumes
 		return nil
 	}))
 }

@@ -69,7 +69,7 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
 
 func (o *options) parseAcceptFlag(words string) error {
 	for word := range strings.SplitSeq(words, ",") {
-		if !slices.Contains([]risk{riskGap, riskLostKeys, riskUnguarded}, risk(word)) {
+		if !slices.Contains([]risk{riskNoHolder, riskLostKeys, riskRunsWithoutLock}, risk(word)) {
 			return errors.New("write gap, keys or unguarded")
 		}
 		o.acceptedRisks = append(o.acceptedRisks, risk(word))

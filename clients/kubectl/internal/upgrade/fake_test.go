@@ -30,8 +30,8 @@ type fakeCluster struct {
 	warnings            []cluster.PodEvent
 	// calls records the calls that have changed the cluster.
 	calls []string
-	// cannotResume names the pods that were patched with TargetImage.CannotResume.
-	cannotResume []string
+	// cannotResumeLeases names the pods that were patched with TargetImage.CannotResumeLeases.
+	cannotResumeLeases []string
 	// beforeCall runs before each call that changes the cluster, and can fail it by returning an error.
 	beforeCall func(call string) error
 	// patchResponseErr is returned after an image patch has been applied, to simulate a lost response.
@@ -106,7 +106,7 @@ func (f *fakeCluster) Sleep(_ context.Context, d time.Duration) {
 	}
 }
 
-func (f *fakeCluster) LabelledPods(cluster.Scope, string) ([]cluster.Pod, error) {
+func (f *fakeCluster) PodsWithInjectLabel(cluster.Scope, string) ([]cluster.Pod, error) {
 	defer f.locked()()
 	return slices.Clone(f.pods), nil
 }
@@ -150,8 +150,8 @@ func (f *fakeCluster) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, d
 	if err := f.recordCall("patch %s %s", p.Metadata.Name, next.Name); err != nil {
 		return err
 	}
-	if next.CannotResume {
-		f.cannotResume = append(f.cannotResume, p.Metadata.Name)
+	if next.CannotResumeLeases {
+		f.cannotResumeLeases = append(f.cannotResumeLeases, p.Metadata.Name)
 	}
 	f.scheduleRestart(p, next.Name)
 	return f.patchResponseErr

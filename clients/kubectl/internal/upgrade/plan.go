@@ -22,24 +22,24 @@ const minKubeletMinorVersion = 32
 type risk string
 
 const (
-	// riskGap means that a lock has no holder for some seconds, and gets a new fencing token.
-	riskGap risk = "gap"
+	// riskNoHolder means that a lock has no holder for some seconds, and gets a new fencing token.
+	riskNoHolder risk = "gap"
 	// riskLostKeys means that the application loses the Mutex keys that it holds.
 	riskLostKeys risk = "keys"
-	// riskUnguarded means that a WhenHeld application keeps running without its lock.
-	riskUnguarded risk = "unguarded"
+	// riskRunsWithoutLock means that a WhenHeld application keeps running without its lock.
+	riskRunsWithoutLock risk = "unguarded"
 )
 
 type action int
 
 const (
-	// actionRestart patches the sidecar's image, after the step's hand-overs.
-	actionRestart action = iota
-	// actionReplace deletes a pod whose application has not started, so that its controller creates one with the new
+	// actionRestartSidecar patches the sidecar's image, after the step's hand-overs.
+	actionRestartSidecar action = iota
+	// actionReplacePod deletes a pod whose application has not started, so that its controller creates one with the new
 	// sidecar.
-	actionReplace
-	// actionAwait waits for a sidecar that already has the image but does not work yet, as after a killed upgrade.
-	actionAwait
+	actionReplacePod
+	// actionAwaitSidecar waits for a sidecar that already has the image but does not work yet, as after a killed upgrade.
+	actionAwaitSidecar
 	actionSkip
 )
 
@@ -62,9 +62,9 @@ type planner struct {
 	image string
 	// injectedImage is the sidecar image that new pods get, or "" if that is unknown.
 	injectedImage string
-	// cannotResume marks the image variants that are known to be unable to resume saved leases.
-	cannotResume    map[imageVariant]bool
-	kubeletVersions map[string]string
+	// cannotResumeLeases marks the image variants that are known to be unable to resume saved leases.
+	cannotResumeLeases map[imageVariant]bool
+	kubeletVersions    map[string]string
 	// cordonedNodes and outdatedPods are the inputs of rules.Succession.
 	cordonedNodes, outdatedPods []string
 	keepHolders                 bool
@@ -74,15 +74,15 @@ type planner struct {
 // An imageVariant is a sidecar image together with where the pod saves its leases. Some images can resume leases from a
 // volume, but not from shared memory.
 type imageVariant struct {
-	image        string
-	sharedMemory bool
+	image               string
+	savesInSharedMemory bool
 }
 
 // A plannedPod is a pod with its simulated state after the steps that have been planned so far.
 type plannedPod struct {
 	cluster.Pod
-	hasTargetImage   bool
-	holds, campaigns map[string]bool
+	hasTargetImage              bool
+	holdsLock, campaignsForLock map[string]bool
 }
 
 // plan returns the ordered steps for those pods of a group for which isDue is true. The other pods can still be
@@ -92,9 +92,9 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 	for _, pod := range pods {
 		m := &plannedPod{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
 		for _, lock := range pod.LockNames() {
-			m.campaigns[lock] = pod.IsCampaigning(lock)
+			m.campaignsForLock[lock] = pod.IsCampaigning(lock)
 			if pod.FencingToken(lock) != "" {
-				m.holds[lock] = true
+				m.holdsLock[lock] = true
 			}
 		}
 		members = append(members, m)
@@ -118,7 +118,7 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 func compareUpgradeOrder(a, b *plannedPod) int {
 	return cmp.Or(
 		rules.CompareTrueFirst(isSidecarFailing(a.Pod), isSidecarFailing(b.Pod)),
-		cmp.Compare(len(a.holds), len(b.holds)),
+		cmp.Compare(len(a.holdsLock), len(b.holdsLock)),
 		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 }
 
@@ -137,20 +137,20 @@ func (s step) simulate(changed *plannedPod, members []*plannedPod) {
 	changed.hasTargetImage = true
 	for _, each := range s.handOvers {
 		successor := members[slices.IndexFunc(members, func(m *plannedPod) bool { return m.Metadata.Name == each.successor })]
-		delete(changed.holds, each.lock)
-		successor.holds[each.lock] = true
-		changed.campaigns[each.lock], successor.campaigns[each.lock] = true, false
+		delete(changed.holdsLock, each.lock)
+		successor.holdsLock[each.lock] = true
+		changed.campaignsForLock[each.lock], successor.campaignsForLock[each.lock] = true, false
 	}
 }
 
 func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.Lock) step {
 	switch {
 	case m.hasTargetImage:
-		return step{pod: m.Pod, action: actionAwait}
+		return step{pod: m.Pod, action: actionAwaitSidecar}
 	case m.SidecarEnv("HOLDFAST_LOCKS") == "":
 		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
 	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
-		return step{pod: m.Pod, action: actionRestart, notes: []string{"its sidecar does not run now"}}
+		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
 	case m.StartsWhenHeld() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
 		return r.planStepForWaitingPod(m)
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
@@ -178,11 +178,11 @@ func (r planner) planStepForWaitingPod(m *plannedPod) step {
 	case r.injectedImage != r.image:
 		return skipStep(m, why+"set the chart's sidecar.image to this image, and run this again")
 	}
-	return step{pod: m.Pod, action: actionReplace}
+	return step{pod: m.Pod, action: actionReplacePod}
 }
 
 func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, locks []cluster.Lock) step {
-	s := step{pod: m.Pod, action: actionRestart}
+	s := step{pod: m.Pod, action: actionRestartSidecar}
 	var skipReasons []string
 	addRisk := func(h risk, what string) {
 		if slices.Contains(r.acceptedRisks, h) {
@@ -199,7 +199,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			return skipStep(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
 		}
 		lock := locks[index]
-		obstacle := r.obstacleToResuming(m.Pod, lock)
+		obstacle := r.obstacleToResumingLease(m.Pod, lock)
 		successor := r.successorOf(m, lock, members)
 		switch {
 		case lock.IsMutex():
@@ -212,23 +212,23 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			return skipStep(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
 		case lock.IsSharded() && m.LockCondition(name).Status == cluster.True:
 			s.notes = append(s.notes, "its shards of "+name+" may move to other pods")
-		case !m.holds[name]:
-		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):
+		case !m.holdsLock[name]:
+		case successor != nil && (obstacle != "" || lock.HasServiceOrReadinessGate() && !r.keepHolders):
 			s.handOvers = append(s.handOvers, plannedHandOver{name, successor.Metadata.Name})
 		case obstacle == "":
 			s.keptLocks = append(s.keptLocks, name)
-			if lock.IsExposed() {
+			if lock.HasServiceOrReadinessGate() {
 				s.notes = append(s.notes, "no Service reaches this holder of "+name+" for some seconds")
 			}
 		case m.StartsWhenHeld():
 			s.lostLocks = append(s.lostLocks, name)
-			addRisk(riskUnguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
+			addRisk(riskRunsWithoutLock, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
 		case len(lock.RemoteClustersWithCandidates()) > 0:
 			s.lostLocks = append(s.lostLocks, name)
-			addRisk(riskGap, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
+			addRisk(riskNoHolder, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
 		default:
 			s.lostLocks = append(s.lostLocks, name)
-			addRisk(riskGap, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))
+			addRisk(riskNoHolder, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))
 		}
 	}
 	if len(skipReasons) > 0 {
@@ -237,10 +237,10 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 	return s
 }
 
-// obstacleToResuming says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it could.
-func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
+// obstacleToResumingLease says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it could.
+func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) string {
 	shared := usesSharedMemory(pod)
-	cannotSave, cannotResume := r.cannotResume[imageVariant{pod.Sidecar().Image, shared}], r.cannotResume[imageVariant{r.image, shared}]
+	cannotSave, cannotResume := r.cannotResumeLeases[imageVariant{pod.Sidecar().Image, shared}], r.cannotResumeLeases[imageVariant{r.image, shared}]
 	switch {
 	case !canSaveLeases(pod):
 		// The pod predates the state volume, or was created with the Helm value sidecar.resume: false.
@@ -270,7 +270,7 @@ func mayRunInGVisor(pod cluster.Pod) bool {
 }
 
 func (r planner) targetImageFor(pod cluster.Pod) cluster.TargetImage {
-	return cluster.TargetImage{Name: r.image, CannotResume: canSaveLeases(pod) && r.cannotResume[imageVariant{r.image, usesSharedMemory(pod)}]}
+	return cluster.TargetImage{Name: r.image, CannotResumeLeases: canSaveLeases(pod) && r.cannotResumeLeases[imageVariant{r.image, usesSharedMemory(pod)}]}
 }
 
 func canSaveLeases(pod cluster.Pod) bool {
@@ -286,14 +286,14 @@ func usesSharedMemory(pod cluster.Pod) bool {
 // successorOf returns the best pod to take a lock over, or nil. WhenHeld pods take no part in hand-overs, because the
 // holder's application would keep running without the lock while the successor's starts.
 func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
-	succession := rules.Succession{Lock: lock, Cordoned: r.cordonedNodes, Outdated: r.outdatedPods}
+	succession := rules.Succession{Lock: lock, CordonedNodes: r.cordonedNodes, OutdatedPods: r.outdatedPods}
 	for _, m := range members {
 		succession.Pods = append(succession.Pods, m.Pod)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *plannedPod) bool {
 		// Exclude a pod from which the operator would move the lock back at once, for a cordon or a rollout.
 		_, cause := succession.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
+		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
 			cause == rules.CauseCordon || cause == rules.CauseRollout
 	})
 	if len(candidates) == 0 || holder.StartsWhenHeld() {
@@ -311,7 +311,7 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 }
 
 func holdsAllLocks(m *plannedPod) bool {
-	return len(m.holds) == len(m.LockNames())
+	return len(m.holdsLock) == len(m.LockNames())
 }
 
 // isMinorVersionBelow reports whether a version such as v1.31.2 is below 1.minor. It returns false if the version
@@ -344,11 +344,11 @@ func (s step) String() string {
 		parts = append(parts, "hand "+each.lock+" over to "+each.successor)
 	}
 	switch s.action {
-	case actionRestart:
+	case actionRestartSidecar:
 		parts = append(parts, "restart its sidecar")
-	case actionReplace:
+	case actionReplacePod:
 		parts = append(parts, "replace the pod, which waits for its lock and runs no application")
-	case actionAwait:
+	case actionAwaitSidecar:
 		parts = append(parts, "wait for its sidecar, which has the image but does not work")
 	case actionSkip:
 	}

@@ -107,7 +107,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a released holder without a successor is skipped": {
-			rules: planner{acceptedRisks: []risk{riskLostKeys, riskUnguarded}},
+			rules: planner{acceptedRisks: []risk{riskLostKeys, riskRunsWithoutLock}},
 			pods:  pods{newPod("a-1", "plain", withoutStateVolume, holding("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
@@ -117,23 +117,23 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; " + rollOut},
 		},
 		"a gap can be accepted": {
-			rules: planner{acceptedRisks: []risk{riskGap}},
+			rules: planner{acceptedRisks: []risk{riskNoHolder}},
 			pods:  pods{newPod("a-1", "short", holding("short"))},
 			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"a rollback to an image that cannot resume hands over": {
-			rules: planner{cannotResume: map[imageVariant]bool{{image: "v2"}: true}},
+			rules: planner{cannotResumeLeases: map[imageVariant]bool{{image: "v2"}: true}},
 			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"so does the upgrade after it": {
-			rules: planner{cannotResume: map[imageVariant]bool{{image: "v1"}: true}},
+			rules: planner{cannotResumeLeases: map[imageVariant]bool{{image: "v1"}: true}},
 			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"only a released pod loses its keys": {
-			rules: planner{acceptedRisks: []risk{riskGap, riskUnguarded}},
+			rules: planner{acceptedRisks: []risk{riskNoHolder, riskRunsWithoutLock}},
 			pods:  pods{newPod("a-1", "keys", withoutStateVolume), newPod("a-2", "keys")},
 			want: []string{
 				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
@@ -145,7 +145,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
 		"a released one is skipped": {
-			rules: planner{acceptedRisks: []risk{riskGap, riskLostKeys}},
+			rules: planner{acceptedRisks: []risk{riskNoHolder, riskLostKeys}},
 			pods:  pods{newPod("a-1", "plain", withoutStateVolume, withStartWhenHeld, ownedByJob, holding("plain")), newPod("b-1", "plain", withSidecarImage("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
 		},
@@ -221,7 +221,7 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 	for i, name := range format1.LockNames() {
 		read("6b8e1d52/resources/DistributedLock."+name+".json", &locks[i])
 	}
-	r := planner{image: "v2", acceptedRisks: []risk{riskGap, riskLostKeys}}
+	r := planner{image: "v2", acceptedRisks: []risk{riskNoHolder, riskLostKeys}}
 	all := func(cluster.Pod) bool { return true }
 
 	if s := r.plan(pods{format0}, locks, all)[0]; s.action != actionSkip || !strings.Contains(s.String(), "cannot read the configuration") {

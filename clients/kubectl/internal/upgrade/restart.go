@@ -47,12 +47,12 @@ func (u *upgrader) restartSidecar(s step) error {
 		return err
 	case errors.As(err, &lostLockError{}):
 		// Do not roll back, because the old image would not regain the lock.
-		return fmt.Errorf("%v has the new sidecar, but %w\n%s", s.pod, err, adviceAfterLoss(s.pod))
+		return fmt.Errorf("%v has the new sidecar, but %w\n%s", s.pod, err, adviceAfterLockLoss(s.pod))
 	}
 	return fmt.Errorf("%v did not recover with the new sidecar: %w\n%s", s.pod, err, u.rollBack(s))
 }
 
-func adviceAfterLoss(pod cluster.Pod) string {
+func adviceAfterLockLoss(pod cluster.Pod) string {
 	if pod.StartsWhenHeld() {
 		return "Its application may run WITHOUT THE LOCK: delete the pod now"
 	}
@@ -124,7 +124,7 @@ func (u *upgrader) rollBack(s step) string {
 	})
 	switch {
 	case errors.As(err, &lostLockError{}):
-		return fmt.Sprintf("Its old sidecar runs again, but %v\n%s", err, adviceAfterLoss(pod))
+		return fmt.Sprintf("Its old sidecar runs again, but %v\n%s", err, adviceAfterLockLoss(pod))
 	case err != nil:
 		return fmt.Sprintf("It has its old image again, but %v\nSee %s, and delete the pod", err, describe)
 	}

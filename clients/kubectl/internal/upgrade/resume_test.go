@@ -73,6 +73,6 @@ func TestSidecarIsToldIfItsNextImageCannotResume(t *testing.T) {
 
 		f.mustUpgrade(t, options{image: to})
 
-		assertLines(t, f.cannotResume, want...)
+		assertLines(t, f.cannotResumeLeases, want...)
 	}
 }

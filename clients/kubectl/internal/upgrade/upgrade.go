@@ -18,7 +18,7 @@ const maxAttemptsPerPod = 10
 
 // clusterAPI is the subset of cluster.API that an upgrade uses.
 type clusterAPI interface {
-	LabelledPods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
+	PodsWithInjectLabel(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
 	KubeletVersions() (map[string]string, error)
 	CordonedNodes() []string
@@ -50,7 +50,7 @@ type upgrader struct {
 }
 
 func newUpgrader(o options, api clusterAPI, clock survey.Clock, out io.Writer) *upgrader {
-	r := planner{image: o.image, cannotResume: map[imageVariant]bool{}, keepHolders: o.keepHolders, acceptedRisks: o.acceptedRisks}
+	r := planner{image: o.image, cannotResumeLeases: map[imageVariant]bool{}, keepHolders: o.keepHolders, acceptedRisks: o.acceptedRisks}
 	return &upgrader{options: o, api: api, clock: clock, planner: r, out: out}
 }
 
@@ -107,11 +107,11 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 			plans = append(plans, steps)
 		}
 		for _, s := range steps {
-			if s.action == actionRestart {
+			if s.action == actionRestartSidecar {
 				restarted = append(restarted, s.pod)
 			}
 		}
-		if i := slices.IndexFunc(steps, func(s step) bool { return s.action == actionRestart }); i >= 0 {
+		if i := slices.IndexFunc(steps, func(s step) bool { return s.action == actionRestartSidecar }); i >= 0 {
 			samples = append(samples, steps[i].pod)
 		}
 	}
@@ -133,7 +133,7 @@ func (u *upgrader) planGroup(group []cluster.Pod, cordoned []string, isDue func(
 
 // readSelectedGroups reads the cluster, and returns the groups that contain a selected pod.
 func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
-	pods, err := u.api.LabelledPods(u.scope, u.selector)
+	pods, err := u.api.PodsWithInjectLabel(u.scope, u.selector)
 	if err != nil || len(pods) == 0 {
 		return nil, nil, err
 	}
@@ -143,7 +143,7 @@ func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cl
 	}
 	isSelected = func(pod cluster.Pod) bool { return selected[pod.Metadata.UID] }
 	if u.selector != "" {
-		if pods, err = u.api.LabelledPods(u.scope, ""); err != nil {
+		if pods, err = u.api.PodsWithInjectLabel(u.scope, ""); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -199,7 +199,7 @@ func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 	tries := map[string]int{}
 	for len(due) > 0 && ctx.Err() == nil {
 		var pods []cluster.Pod
-		if err := u.pollUntil(ctx, func() (err error) { pods, err = u.api.LabelledPods(scope, ""); return err }); err != nil {
+		if err := u.pollUntil(ctx, func() (err error) { pods, err = u.api.PodsWithInjectLabel(scope, ""); return err }); err != nil {
 			return err
 		}
 		var steps []step
@@ -239,11 +239,11 @@ func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) 
 		if err = u.handOverLocks(ctx, s, pods); err == nil {
 			return false, nil
 		}
-	case s.action == actionRestart:
+	case s.action == actionRestartSidecar:
 		err = u.restartSidecar(s)
-	case s.action == actionReplace:
+	case s.action == actionReplacePod:
 		err = u.replacePod(ctx, s, pods)
-	case s.action == actionAwait:
+	case s.action == actionAwaitSidecar:
 		err = u.awaitSidecar(ctx, s)
 	}
 	switch {
@@ -277,7 +277,7 @@ func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.P
 		defer u.removeHandOverRequest(s.pod, each.lock)
 	}
 	err := u.pollUntil(ctx, func() error {
-		pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
+		pods, err := u.api.PodsWithInjectLabel(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
 		if err != nil {
 			return err
 		}
@@ -340,7 +340,7 @@ func (u *upgrader) replacePod(ctx context.Context, s step, before []cluster.Pod)
 		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
 	}
 	err := u.pollUntil(ctx, func() error {
-		switch pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
+		switch pods, err := u.api.PodsWithInjectLabel(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
 		case err != nil:
 			return err
 		case slices.ContainsFunc(pods, stays):

@@ -56,7 +56,7 @@ class Client:
         """
         name = key_name(key)
         call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking)
-        with call, _hold(run_blocking(call.acquire())) as term:
+        with call, _hold_term(run_blocking(call.acquire())) as term:
             yield lease_of(term, lock, name)
 
     @lock_context_manager
@@ -68,7 +68,7 @@ class Client:
         """
         names = _key_names(keys)
         call = KeyCall(self._sidecar, lock, [*names.values()], wait)
-        with call, _hold(run_blocking(call.acquire())) as term:
+        with call, _hold_term(run_blocking(call.acquire())) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
     def once(self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration) -> bool:
@@ -92,7 +92,7 @@ class Client:
         work, name = require_blocking(work), key_name(key)
         with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
             if term := run_blocking(call.acquire_unless_done()):
-                with _hold(term):
+                with _hold_term(term):
                     work(lease_of(term, lock, name))
         return term is not None
 
@@ -104,7 +104,7 @@ class Client:
         """
         with campaign(self._sidecar, lock) as worker:
             term = run_blocking(await_leadership(worker))
-            with _hold(term), warn_on_early_return(worker, term):
+            with _hold_term(term), warn_on_early_return(worker, term):
                 yield lease_of(term, lock)
 
     def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
@@ -116,7 +116,7 @@ class Client:
         with campaign(self._sidecar, lock) as worker:
             while True:
                 term = run_blocking(await_leadership(worker))
-                with suppress(LeaseLostError), _hold(term, log_failure), warn_on_early_return(worker, term):
+                with suppress(LeaseLostError), _hold_term(term, log_failure), warn_on_early_return(worker, term):
                     return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
@@ -178,14 +178,16 @@ class AsyncClient:
     ) -> AsyncIterator[Lease]:
         """Holds a key, as ``Client.key`` does."""
         name = key_name(key)
-        async with _hold_async(await KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire()) as term:
+        async with _hold_term_async(
+            await KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire()
+        ) as term:
             yield lease_of(term, lock, name)
 
     @asynccontextmanager
     async def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
         """Holds several keys, as ``Client.keys`` does."""
         names = _key_names(keys)
-        async with _hold_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
+        async with _hold_term_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
     async def once(
@@ -194,7 +196,7 @@ class AsyncClient:
         """Runs work once for all callers of a key, as ``Client.once`` does."""
         name = key_name(key)
         if term := await KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_done():
-            async with _hold_async(term):
+            async with _hold_term_async(term):
                 await work(lease_of(term, lock, name))
         return term is not None
 
@@ -202,7 +204,7 @@ class AsyncClient:
     async def leader(self, lock: str) -> AsyncIterator[Lease]:
         """Leads for one term, as ``Client.leader`` does."""
         with campaign(self._sidecar, lock) as worker:
-            async with _hold_async(await await_leadership(worker)) as term:
+            async with _hold_term_async(await await_leadership(worker)) as term:
                 with warn_on_early_return(worker, term):
                     yield lease_of(term, lock)
 
@@ -212,7 +214,7 @@ class AsyncClient:
             while True:
                 term = await await_leadership(worker)
                 with suppress(LeaseLostError):
-                    async with _hold_async(term, log_failure):
+                    async with _hold_term_async(term, log_failure):
                         with warn_on_early_return(worker, term):
                             return await work(lease_of(term, lock))
 
@@ -244,7 +246,7 @@ TermObserver = Callable[[Term], AbstractContextManager[object]]
 
 
 @contextmanager
-def _hold(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
+def _hold_term(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
     """Wraps the work of a term: raises ``LeaseLostError`` if the lease was lost, and releases the lock on exit."""
     has_failed = True
     try:
@@ -256,8 +258,8 @@ def _hold(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
 
 
 @asynccontextmanager
-async def _hold_async(term: Term, observer: TermObserver = nullcontext) -> AsyncIterator[Term]:
-    """Like ``_hold``, but also cancels the block when the work must stop."""
+async def _hold_term_async(term: Term, observer: TermObserver = nullcontext) -> AsyncIterator[Term]:
+    """Like ``_hold_term``, but also cancels the block when the work must stop."""
     has_failed = True
     try:
         term.thread_tracker.enter()

@@ -19,11 +19,11 @@ from ._stacks import EXECUTOR_MODULE, Future, ThreadCall, describe_call, objects
 _ANYIO_JOB_VARIABLES = frozenset({"context", "func", "future"})
 
 
-def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, ThreadCall]:
+def busy_threads(may_belong_to_work: Callable[[Future], bool]) -> dict[int, ThreadCall]:
     """Like ``_stacks.busy_threads``, but based on a heap search.
 
     The heap does not show which thread runs a pool's call, so those calls get negative keys instead of thread IDs.
-    ``may_be_step`` selects the futures for which AnyIO jobs are looked up.
+    ``may_belong_to_work`` selects the futures for which AnyIO jobs are looked up.
     """
     threads = {thread.ident: thread for thread in threading.enumerate()}
     executors = [sys.modules.get(name) for name in (EXECUTOR_MODULE, "asgiref.current_thread_executor")]
@@ -35,7 +35,7 @@ def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, ThreadCall]
     ]
     calls = [describe_call(_work_item_values(item), is_pool=True) for item in items]
     if workers := list(filter(_runs_anyio_job, threads.values())):
-        calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_be_step(each)])
+        calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_belong_to_work(each)])
         calls += [ThreadCall([], [], True) for worker in workers if not _has_known_job_layout(worker)]
 
     def is_idle(thread: threading.Thread | None) -> bool:

@@ -52,9 +52,13 @@ class KeyCall:
         self._lock = lock
         self._last_response = Response(0, {}, 0)
         self._path = lock_path(lock) + "/acquire"
-        self._body: Json = {"keys": [*dict.fromkeys(names)]}
+        self._body_without_wait: Json = {"keys": [*dict.fromkeys(names)]}
         if isinstance(names, str):
-            self._path, self._body, names = f"{lock_path(lock)}/keys/{quote(names, safe='')}/acquire", {}, [names]
+            self._path, self._body_without_wait, names = (
+                f"{lock_path(lock)}/keys/{quote(names, safe='')}/acquire",
+                {},
+                [names],
+            )
         self._name = f"{lock}/{', '.join(names)}"
         self._key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._unanswered_body: Json | None = None  # The body of a sent request that has no response yet.
@@ -107,7 +111,7 @@ class KeyCall:
             await term.release()
             raise
         if self._keep_for:
-            term.keep_for_release = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
+            term.keep_for_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         # If the lock has several slots, a nested call may acquire the same key, so the key's name is not recorded.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._key_ids))))
         return term
@@ -137,7 +141,7 @@ class KeyCall:
         """Takes the call through the queues of its keys, and makes a final attempt if its wait ends there."""
         # Every call refers to the final-attempt queue, so that the queue and its last refusal live as long as any call.
         final_queue = self._key_queue("final_attempt", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
-        self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body, False
+        self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body_without_wait, False
         return await self._wait_in_queues() or await self._final_attempt(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
@@ -146,7 +150,7 @@ class KeyCall:
 
     async def _wait_in_queues(self) -> Term | None:
         """Takes a permit from the queue of each key, and then sends the call. Returns None if the wait ends first."""
-        if "keys" in self._body:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
+        if "keys" in self._body_without_wait:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
             key_ids = sorted(set(self._key_ids))
             queues = [self._key_queue("multi_key", key, 1, _MAX_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
         else:
@@ -270,7 +274,9 @@ class KeyCall:
             self._sidecar.require_open()
             earlier = self._unanswered_body
             if earlier and wait_fields:
-                response = await self._sidecar.send(Request("POST", self._path, earlier), PING_TIMEOUT, waits=True)
+                response = await self._sidecar.send(
+                    Request("POST", self._path, earlier), PING_TIMEOUT, is_long_running=True
+                )
             else:
                 response = await (self._recover_lease(earlier) if earlier else self._send_new_request(wait_fields))
             self._last_response, elapsed = response, now() - self._started_at
@@ -297,11 +303,11 @@ class KeyCall:
         left = 0 if self._is_non_waiting else min(max(self._started_at + self._wait - now(), 0), _MAX_REQUEST_WAIT)
         watches_holder = self._watches_holder and not self._is_non_waiting
         wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
-        self._body["requestId"] = os.urandom(16).hex()
-        self._unanswered_body = self._body | wait
+        self._body_without_wait["requestId"] = os.urandom(16).hex()
+        self._unanswered_body = self._body_without_wait | wait
         # The header names this process, so that the sidecar can drop its waiting requests if it freezes.
         request = Request("POST", self._path, self._unanswered_body, f"Holdfast-Pid: {os.getpid()}\r\n")
-        return await self._sidecar.send(request, left + PING_TIMEOUT, waits=True)
+        return await self._sidecar.send(request, left + PING_TIMEOUT, is_long_running=True)
 
     async def _recover_lease(self, original: Json) -> Response:
         """Fetches the lease of a request whose response was lost, without waiting again.
@@ -309,9 +315,11 @@ class KeyCall:
         It repeats the request ID without a wait. If the sidecar rejects that as a duplicate, it responds to the
         original request at once.
         """
-        response = await self._sidecar.send(Request("POST", self._path, self._body), PING_TIMEOUT, waits=True)
+        response = await self._sidecar.send(
+            Request("POST", self._path, self._body_without_wait), PING_TIMEOUT, is_long_running=True
+        )
         if _is_duplicate_request(response):
-            return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, waits=True)
+            return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, is_long_running=True)
         return response
 
     async def _cancel_request(self, original: Json) -> None:
@@ -319,7 +327,9 @@ class KeyCall:
         waiter = Waiter(self._sidecar, self._waiter.key_count)
         try:
             self._limiter.track_cancellation(waiter)
-            response = await self._sidecar.send(Request("POST", self._path, self._body, "Holdfast-Cancel: true\r\n"))
+            response = await self._sidecar.send(
+                Request("POST", self._path, self._body_without_wait, "Holdfast-Cancel: true\r\n")
+            )
             # An older sidecar ignores the header. It responds to the original request at once if that has a lease.
             if _is_duplicate_request(response):
                 response = await self._sidecar.send(Request("POST", self._path, original), 1)

@@ -61,7 +61,7 @@ class Lease:
             raise HoldfastError("this process has inherited the lease by a fork; call to_thread in its parent")
 
         def run() -> T:
-            with self._term.thread_tracker.track_step():
+            with self._term.thread_tracker.track_blocking_call():
                 # Check after registering the step. Then either the exiting block waits for this step, or this check
                 # sees that the block has exited.
                 self.check()

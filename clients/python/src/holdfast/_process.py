@@ -45,16 +45,16 @@ class PollBatcher:
 
     def __init__(self, sidecar: Sidecar, key: tuple[str, object]) -> None:
         self._sidecar = sidecar
-        self._key = key
+        self._batchers_key = key
         self._path = f"/v1/processes/{os.urandom(16).hex()}"
         self.stream = EventStream(sidecar, Request("GET", f"{self._path}/events"), self.is_batching, self._on_event)
-        self._wake_callbacks: dict[str, Callable[[], object]] = {}  # By lock name.
+        self._wake_callback_by_lock: dict[str, Callable[[], object]] = {}  # By lock name.
         self._start_once = iter([True])  # A lock-free once flag: only one thread can take the single item.
         self._stop_sending: Callable[[], object] | None = None  # None until a second worker joins.
-        self._is_unsupported = False  # Set if the sidecar is too old for batched polls.
+        self._is_batching_unsupported = False  # Set if the sidecar is too old for batched polls.
         self._is_closed = False
         self._pending: deque[_BatchedPoll] = deque()
-        self._has_polls = sidecar.runtime.new_event()
+        self._poll_added = sidecar.runtime.new_event()
 
     @staticmethod
     def get_or_create(sidecar: Sidecar) -> "PollBatcher":
@@ -66,10 +66,10 @@ class PollBatcher:
 
         Returns False if this batcher has just been closed. The caller must then call ``leave``, and join a new batcher.
         """
-        self._wake_callbacks[lock] = wake
+        self._wake_callback_by_lock[lock] = wake
         if self._is_closed:
             return False
-        if len(self._wake_callbacks) > 1 and next(self._start_once, False):
+        if len(self._wake_callback_by_lock) > 1 and next(self._start_once, False):
             self._stop_sending = self._sidecar.runtime.start_persistent(self._send_loop)
             self.stream.start()
         return True
@@ -79,27 +79,27 @@ class PollBatcher:
 
         Only the last worker closes the shared event stream.
         """
-        self._wake_callbacks.pop(lock, None)
-        if not self._wake_callbacks:
+        self._wake_callback_by_lock.pop(lock, None)
+        if not self._wake_callback_by_lock:
             self._is_closed = True
-            if _batchers.get(self._key) is self:
-                _batchers.pop(self._key, None)
+            if _batchers.get(self._batchers_key) is self:
+                _batchers.pop(self._batchers_key, None)
         # Check again, because a worker may have joined concurrently, before _is_closed was set.
-        if self._is_closed and not self._wake_callbacks:
+        if self._is_closed and not self._wake_callback_by_lock:
             self.stream.close()
             if self._stop_sending:
                 self._stop_sending()
         elif self.is_batching():
             self._pending.append(_BatchedPoll(self._sidecar, {"lock": lock, "worker": worker, "ended": True}))
-        self._has_polls.set()
+        self._poll_added.set()
 
     def is_batching(self) -> bool:
-        return self._stop_sending is not None and not self._is_unsupported and self.stream.is_running()
+        return self._stop_sending is not None and not self._is_batching_unsupported and self.stream.is_running()
 
     def _on_event(self, data: bytes) -> None:
         """Wakes the workers of the locks that a sidecar event lists, or all workers if it lists none."""
         names_any = b'"locks":["' in data
-        for lock, wake in self._wake_callbacks.copy().items():
+        for lock, wake in self._wake_callback_by_lock.copy().items():
             if not names_any or f'"{lock}"'.encode() in data:
                 wake()
 
@@ -111,7 +111,7 @@ class PollBatcher:
         entry = _BatchedPoll(self._sidecar, body)
         try:
             self._pending.append(entry)
-            self._has_polls.set()
+            self._poll_added.set()
             while not entry.is_finished and self.stream.is_running():
                 check()
                 await sleep_or_wake(STOP_CHECK_INTERVAL, entry.done)
@@ -126,7 +126,7 @@ class PollBatcher:
         """
         while self.stream.is_running():
             if not self._pending:
-                await sleep_or_wake(REQUEST_TIMEOUT, self._has_polls)
+                await sleep_or_wake(REQUEST_TIMEOUT, self._poll_added)
                 continue
             await self._sidecar.sleep(_BATCH_DELAY)
             taken = [self._pending.popleft() for _ in range(len(self._pending))]
@@ -141,7 +141,7 @@ class PollBatcher:
         finally:
             bodies = batch.body.get("polls", ())
             is_complete = len(bodies) == len(polls)
-            self._is_unsupported |= not is_complete and not batch.is_retryable()
+            self._is_batching_unsupported |= not is_complete and not batch.is_retryable()
             for i, poll in enumerate(polls):
                 if is_complete and bodies[i]:
                     poll.response = batch._replace(body=bodies[i])

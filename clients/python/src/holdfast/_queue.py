@@ -90,7 +90,7 @@ class KeyQueue:
         self.last_failure: FailedOutcome | None = None
         self._initial_permits = initial_permits
         self._max_permits = max_permits
-        self._shared_permits_by_queue = shared_permits
+        self._borrowed_permits_by_queue = shared_permits
         self._waiters: OrderedWaiters = OrderedDict()
 
     async def acquire_permit(self, waiter: Waiter, deadline: float) -> bool:
@@ -99,13 +99,13 @@ class KeyQueue:
         If the queue now has more calls than permits, it takes one more permit from the shared pool, if any is left.
         """
         self._waiters[waiter] = None
-        shared = self._shared_permits_by_queue
+        shared = self._borrowed_permits_by_queue
         limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _MULTI_KEY_ONLY_PERMITS)
-        if self._permits() < min(len(self._waiters), self._max_permits) and sum(shared.copy().values()) < limit:
+        if self._permit_count() < min(len(self._waiters), self._max_permits) and sum(shared.copy().values()) < limit:
             shared[self] = min(shared.get(self, 0) + 1, self._max_permits - self._initial_permits)
             self._wake_permit_holders()
-        return len(self._waiters) <= self._permits() or await waiter.wait(
-            lambda: waiter in _first_waiters(self._waiters, self._permits()), deadline
+        return len(self._waiters) <= self._permit_count() or await waiter.wait(
+            lambda: waiter in _first_waiters(self._waiters, self._permit_count()), deadline
         )
 
     def leave(self, waiter: Waiter) -> None:
@@ -113,13 +113,13 @@ class KeyQueue:
         if self._waiters:
             self._wake_permit_holders()
         else:
-            self._shared_permits_by_queue.pop(self, None)
+            self._borrowed_permits_by_queue.pop(self, None)
 
-    def _permits(self) -> int:
-        return self._initial_permits + self._shared_permits_by_queue.get(self, 0)
+    def _permit_count(self) -> int:
+        return self._initial_permits + self._borrowed_permits_by_queue.get(self, 0)
 
     def _wake_permit_holders(self) -> None:
-        for each in _first_waiters(self._waiters, self._permits()):
+        for each in _first_waiters(self._waiters, self._permit_count()):
             each.wake()
 
 
@@ -129,7 +129,7 @@ class CallLimiter:
     def __init__(self) -> None:
         self.calls_in_flight: set[Waiter] = set()  # Calls that have reserved their keys and have no outcome yet.
         self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
-        self._shared_permits_by_queue: dict[KeyQueue, int] = {}
+        self._borrowed_permits_by_queue: dict[KeyQueue, int] = {}
         self._admitted_keys: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.
         self._admitted_or_waiting_keys: dict[Waiter, int] = {}  # Also counts the calls that wait in reserve_keys.
         self._pending_cancellations: set[Waiter] = set()
@@ -138,7 +138,7 @@ class CallLimiter:
 
     def queue(self, name: Hashable, initial_permits: int, max_permits: int) -> KeyQueue:
         """Returns the queue with this name, and creates it if needed. It exists as long as any call refers to it."""
-        return self._queues.setdefault(name, KeyQueue(initial_permits, max_permits, self._shared_permits_by_queue))
+        return self._queues.setdefault(name, KeyQueue(initial_permits, max_permits, self._borrowed_permits_by_queue))
 
     async def reserve_keys(self, waiter: Waiter, deadline: float, *, has_priority: bool) -> None:
         """Waits until the call's keys fit into the pod's limit. Call ``free_keys`` in any case.

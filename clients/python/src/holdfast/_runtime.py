@@ -181,11 +181,11 @@ class RestartingTask:
 
     def __init__(self, create: Callable[[], asyncio.Task[object]]) -> None:
         self.is_running = True
-        self._create = create
+        self._create_task = create
         self._start()
 
     def _start(self) -> None:
-        self._task = self._create()
+        self._task = self._create_task()
         self._task.add_done_callback(self._on_done)
 
     def _on_done(self, task: asyncio.Task[object]) -> None:
@@ -211,18 +211,18 @@ class AsyncioRuntime:
         # Keeps tasks alive, because the event loop only has weak references to them.
         self._tasks: set[asyncio.Task[object]] = set()
 
-    def _create(self, job: Job) -> asyncio.Task[object]:
+    def _create_task(self, job: Job) -> asyncio.Task[object]:
         task = asyncio.create_task(job(), name="holdfast")
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
     def start(self, job: Job) -> Callable[[], bool]:
-        task = self._create(job)
+        task = self._create_task(job)
         return lambda: not task.done()
 
     def start_restarting(self, job: Job) -> RestartingTask:
-        return RestartingTask(lambda: self._create(job))
+        return RestartingTask(lambda: self._create_task(job))
 
     def start_persistent(self, job: Job) -> Callable[[], object]:
         """Starts a job that survives outside cancellation, and returns the function that cancels it."""

@@ -31,10 +31,10 @@ class ShardRunner:
         self._state_changed = worker.state_changed
         self._running_terms: dict[int, Term] = {}
         # The backoff and the time of the last failure, by shard number.
-        self._failures: dict[int, tuple[float, float]] = {}
+        self._last_failure_by_shard: dict[int, tuple[float, float]] = {}
         # The start time of each shard's current round. It is in the future during the delay before the round. A term's
         # last round counts until the release, which waits for any threads that the round left running.
-        self._round_starts: dict[int, float] = {}
+        self._round_start_by_shard: dict[int, float] = {}
         self._round_monitor = LongRoundMonitor(worker.lock)
         self._shard_count = 0
         self._accepts_shards = True
@@ -65,7 +65,7 @@ class ShardRunner:
         if "of" not in response.body:
             return
         timeout = response.body.get("handOverTimeoutMs", 0) / 1000 or DEFAULT_HAND_OVER_TIMEOUT
-        if warning := self._round_monitor.next_warning(self._round_starts.copy(), timeout, now()):
+        if warning := self._round_monitor.next_warning(self._round_start_by_shard.copy(), timeout, now()):
             log.warning("%s", warning)
         running = self._running_terms.copy()
         grants = {grant["shard"]: grant for grant in response.body["shards"]}
@@ -99,17 +99,17 @@ class ShardRunner:
         finally:
             with contextlib.suppress(asyncio.CancelledError):
                 await term.finish(has_failed=True)
-            self._round_starts.pop(shard.number, None)
+            self._round_start_by_shard.pop(shard.number, None)
             del self._running_terms[shard.number]
             self._state_changed.set()
 
     async def _run_rounds(self, term: Term, shard: Shard) -> None:
         """Waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop."""
-        backoff, failed_at = self._failures.pop(shard.number, (0, 0))
+        backoff, failed_at = self._last_failure_by_shard.pop(shard.number, (0, 0))
         delay = max(0, failed_at + backoff - now())
         try:
             while not term.stop_error() and not term.is_forked():
-                self._round_starts[shard.number] = now() + delay
+                self._round_start_by_shard[shard.number] = now() + delay
                 await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
         # Also catch SystemExit and a CancelledError from another task, which would end this thread or task silently.
@@ -119,7 +119,7 @@ class ShardRunner:
             if term.stop_error():
                 term.log_stop_reason(error)
             else:
-                self._failures[shard.number] = (min(max(2 * backoff, 1), _MAX_SHARD_BACKOFF), now())
+                self._last_failure_by_shard[shard.number] = (min(max(2 * backoff, 1), _MAX_SHARD_BACKOFF), now())
                 log.exception("the work has failed, so this pod gives up %s", term.name)
         else:
             term.log_stop_reason(None)

@@ -98,7 +98,7 @@ class Sidecar:
         self.close_callbacks: set[Callable[[], object]] = set()
         self._address = (address[1], int(address[2] or 80))
         self._idle_sockets: list[socket.socket] = []
-        self._pool_identity = (os.getpid(), socket.socket)
+        self._pool_pid_and_socket_class = (os.getpid(), socket.socket)
         weakref.finalize(self, _close_all, self._idle_sockets)
 
     def require_open(self) -> None:
@@ -123,9 +123,9 @@ class Sidecar:
         """Writes a request to an idle or new connection, and returns the socket from which to read the response."""
         # Discard the pooled connections after a fork, so that the child does not read its parent's responses. Also
         # discard them after gevent has patched the socket class, because an unpatched socket would block all greenlets.
-        if self._pool_identity != (identity := (os.getpid(), socket.socket)):
+        if self._pool_pid_and_socket_class != (identity := (os.getpid(), socket.socket)):
             _close_all(self._idle_sockets)
-            self._pool_identity = identity
+            self._pool_pid_and_socket_class = identity
         try:
             sock, address = self._idle_sockets.pop(), None
         except IndexError:
@@ -139,10 +139,12 @@ class Sidecar:
             raise
         return sock
 
-    async def send(self, request: Request, timeout: float = REQUEST_TIMEOUT, *, waits: bool = False) -> Response:
+    async def send(
+        self, request: Request, timeout: float = REQUEST_TIMEOUT, *, is_long_running: bool = False
+    ) -> Response:
         """Sends a request and returns its response, which has the status 0 if the connection failed or timed out.
 
-        ``waits`` marks a long-running request. It raises ``ClosedError`` when the client is closed, and keeps waiting
+        ``is_long_running`` marks a long-running request. It raises ``ClosedError`` when the client is closed, and keeps waiting
         after the timeout as long as the sidecar responds to health checks.
         """
         sent_at, data, sock = now(), b"", None
@@ -154,10 +156,10 @@ class Sidecar:
                     continue
                 if part is not None:
                     raise ConnectionFailure(ConnectionError("the connection has ended"))
-                if waits:
+                if is_long_running:
                     self.require_open()
                 if now() - sent_at > timeout:
-                    if not waits or not await self._is_alive():
+                    if not is_long_running or not await self._is_alive():
                         raise ConnectionFailure(TimeoutError("timed out"))
                     timeout += PING_TIMEOUT
             self._idle_sockets.append(sock)
@@ -183,7 +185,7 @@ class Sidecar:
         logged_at = now()
         while True:
             self.require_open()
-            response = await (poll() if poll else self.send(Request("GET", lock_path(lock)), waits=True))
+            response = await (poll() if poll else self.send(Request("GET", lock_path(lock)), is_long_running=True))
             if response.body.get("mode") == mode:
                 return response
             if response.status in (200, 400):

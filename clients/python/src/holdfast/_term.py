@@ -42,14 +42,14 @@ class Term:
         self.is_renewing = True
         self.cleanups: list[Callable[[], object]] = []  # Called on release, mostly to cancel background jobs.
         # The release request with keepFor, which replaces the normal one if the work succeeds.
-        self.keep_for_release: Request | None = None
+        self.keep_for_request: Request | None = None
         self._sidecar = sidecar
         self._release_request = release
         self._loss_reason = ""
         self._timeout_scope: asyncio.Timeout | None = None
         self._callbacks = EndCallbacks(sidecar.runtime, name)
         self._state_changed = sidecar.runtime.new_event()
-        self._sleepers: set[Wakeup] = set()
+        self._sleeper_wakeups: set[Wakeup] = set()
         self._has_watchdog = False
         self._extend(grant, sent_at)
         sidecar.close_callbacks.add(self.stop)
@@ -98,8 +98,8 @@ class Term:
         """
         self._loss_reason = self._loss_reason or loss_reason
         if not self.is_forked():
-            self.validity.stop()
-        for waiter in (self._state_changed, *self._sleepers.copy()):
+            self.validity.mark_must_stop()
+        for waiter in (self._state_changed, *self._sleeper_wakeups.copy()):
             waiter.set()
         self._cancel_after(0)
 
@@ -112,20 +112,20 @@ class Term:
 
     def sleep(self, seconds: float) -> None:
         until, wakeup = now() + seconds, Wakeup()
-        self._sleepers.add(wakeup)
+        self._sleeper_wakeups.add(wakeup)
         try:
             while not self.stop_error() and (left := until - now()) > 0:
                 # A forked child must poll, because the parent's wakeups do not reach it.
                 wakeup.wait(min(left, RETRY_DELAY if self.is_forked() else self.validity.work_time_left()))
         finally:
-            self._sleepers.discard(wakeup)
+            self._sleeper_wakeups.discard(wakeup)
 
     def update(self, grant: Json, sent_at: float) -> None:
         """Applies a renewal or poll response. The term is lost if it has no validity or a different fencing token."""
         self.is_held()  # Check the local deadline first, so that a stall is reported as the cause.
         if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
             self.stop(grant.get("detail", "this pod no longer holds the lock"))
-            self.validity.end()
+            self.validity.expire_now()
         elif self.is_renewing:
             self._extend(grant, sent_at)
 
@@ -258,8 +258,8 @@ class Term:
         try:
             await self._sidecar.wait_while(is_work_running)
         finally:
-            keep_for_release = None if has_failed else self.keep_for_release
-            if not is_running and not await self.release(keep_for_release) and keep_for_release:
+            keep_for_request = None if has_failed else self.keep_for_request
+            if not is_running and not await self.release(keep_for_request) and keep_for_request:
                 log.warning("%s is done, but the sidecar did not save that, so it may run again", self.name)
             elif is_running and is_async:  # A signal handler interrupted the wait, so let the lease expire.
                 self._mark_released()
@@ -271,20 +271,20 @@ class Term:
         ownership, renewals stop, and the wait ends when the remaining validity expires.
         """
         self.stop()  # From now on, Lease.to_thread starts no new calls.
-        step_seen_at, warn_at = now(), now() + REQUEST_TIMEOUT
+        work_seen_at, warn_at = now(), now() + REQUEST_TIMEOUT
         while (
-            found := LeftoverWork.STEP
-            if self.thread_tracker.step_threads
+            found := LeftoverWork.CONFIRMED
+            if self.thread_tracker.blocking_call_threads
             else is_interrupted and self.thread_tracker.find_leftover_work()
         ):
-            if found is LeftoverWork.STEP and self.is_renewing:
-                step_seen_at = now()
-                if step_seen_at > warn_at and self.validity.remaining():
+            if found is LeftoverWork.CONFIRMED and self.is_renewing:
+                work_seen_at = now()
+                if work_seen_at > warn_at and self.validity.remaining():
                     warn_at = math.inf
                     log.warning("%s: this process keeps the lock until the work's step in a thread ends", self.name)
             elif not self.validity.remaining():
                 break
-            elif self.is_renewing and now() - step_seen_at > _CANCELLATION_GRACE_PERIOD:
+            elif self.is_renewing and now() - work_seen_at > _CANCELLATION_GRACE_PERIOD:
                 self.is_renewing = False
                 log.warning(
                     "%s: a thread that may belong to the work is busy, so this process keeps the lock for up to %.1f s"
@@ -298,7 +298,7 @@ class Term:
         """Ends the term locally and stops its background jobs, without notifying the sidecar."""
         self.is_released, self.is_renewing = True, False
         self.stop("its work has ended")
-        self.validity.end()
+        self.validity.expire_now()
         self.thread_tracker.close()
         for cancel in self.cleanups:
             cancel()

@@ -28,21 +28,21 @@ class LeftoverWork(enum.IntEnum):
     """What is still running in other threads after the work has ended, in increasing order of certainty."""
 
     NONE = 0
-    UNKNOWN = 1  # A thread that may or may not belong to the work.
+    POSSIBLE = 1  # A thread that may or may not belong to the work.
     # A thread that is known to run a call of the work.
-    STEP = 2
+    CONFIRMED = 2
 
 
 class WorkThreadTracker:
     """Tracks which threads belong to the work of one term."""
 
     def __init__(self) -> None:
-        self.step_threads: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
-        self._validity_readers: set[int] = set()
+        self.blocking_call_threads: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
+        self._validity_reader_threads: set[int] = set()
         self._entered_at: float | None = None
         # The futures of the calls that were running at the first search.
-        self._initial_futures: set[Future] | None = None
-        self._last_result = LeftoverWork.UNKNOWN
+        self._futures_at_first_search: set[Future] | None = None
+        self._last_result = LeftoverWork.POSSIBLE
         self._next_search_at = 0.0
         self._is_closed = False
 
@@ -52,22 +52,22 @@ class WorkThreadTracker:
         self._entered_at = now()
 
     @contextlib.contextmanager
-    def track_step(self) -> Iterator[None]:
+    def track_blocking_call(self) -> Iterator[None]:
         """Registers the current thread as running a ``Lease.to_thread`` call for the duration of the block."""
-        self.step_threads.add(ident := threading.get_ident())
+        self.blocking_call_threads.add(ident := threading.get_ident())
         try:
             yield
         finally:
-            self._validity_readers.discard(ident)
-            self.step_threads.discard(ident)
+            self._validity_reader_threads.discard(ident)
+            self.blocking_call_threads.discard(ident)
 
     def add_validity_reader(self) -> None:
         """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
-        self._validity_readers.add(threading.get_ident())
+        self._validity_reader_threads.add(threading.get_ident())
 
     def find_leftover_work(self) -> LeftoverWork:
         """Inspects the other threads for calls that failed or cancelled work has left running."""
-        if self._entered_at is None and self._validity_readers <= {threading.get_ident()}:
+        if self._entered_at is None and self._validity_reader_threads <= {threading.get_ident()}:
             return LeftoverWork.NONE
         if now() < self._next_search_at:
             return self._last_result
@@ -75,12 +75,12 @@ class WorkThreadTracker:
             calls = self.busy_threads()
         except GcImminentError:
             return self._last_result
-        self._validity_readers.intersection_update(calls)
+        self._validity_reader_threads.intersection_update(calls)
         # Calls that start later come from tasks that outlive the work, so they are not its steps.
-        if self._initial_futures is None:
-            self._initial_futures = {future for call in calls.values() for future in call.futures}
-        found = [self._classify_call(call, self._initial_futures) for call in calls.values()]
-        self._last_result = max([*found, LeftoverWork.UNKNOWN if self._validity_readers else LeftoverWork.NONE])
+        if self._futures_at_first_search is None:
+            self._futures_at_first_search = {future for call in calls.values() for future in call.futures}
+        found = [self._classify_call(call, self._futures_at_first_search) for call in calls.values()]
+        self._last_result = max([*found, LeftoverWork.POSSIBLE if self._validity_reader_threads else LeftoverWork.NONE])
         return self._last_result
 
     def busy_threads(self) -> dict[int, ThreadCall]:
@@ -102,17 +102,17 @@ class WorkThreadTracker:
         if self._owns_any_context(call.contexts):
             # The call only counts as a step if nothing awaits it any more. A task that still awaits it may be a
             # long-lived background task that the work happened to start.
-            is_step = any(future in initial_futures and is_abandoned(future) for future in call.futures)
-            return LeftoverWork.STEP if is_step else LeftoverWork.UNKNOWN
+            belongs_to_work = any(future in initial_futures and is_abandoned(future) for future in call.futures)
+            return LeftoverWork.CONFIRMED if belongs_to_work else LeftoverWork.POSSIBLE
         if call.contexts:
             return LeftoverWork.NONE
-        may_be_step = any(
+        may_belong_to_work = any(
             _cancellation_seen_at.setdefault(future, now()) >= self._entered_at
             if future.cancelled()
             else self._may_be_awaited_by_work(future)
             for future in call.futures
         )
-        return LeftoverWork.UNKNOWN if may_be_step or call.is_unreadable else LeftoverWork.NONE
+        return LeftoverWork.POSSIBLE if may_belong_to_work or call.is_unreadable else LeftoverWork.NONE
 
     def _may_be_awaited_by_work(self, future: Future) -> bool:
         contexts = callback_contexts(future)
@@ -123,4 +123,4 @@ class WorkThreadTracker:
         return any(self in context.get(_enclosing_trackers, ()) for context in contexts)
 
     def close(self) -> None:
-        self._is_closed, self._initial_futures = True, None
+        self._is_closed, self._futures_at_first_search = True, None

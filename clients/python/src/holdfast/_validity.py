@@ -42,11 +42,11 @@ class Validity:
         self._shared_memory[_MAX_VALIDITY_INDEX] = max(self.max_validity, seconds)
         self.schedule_next_check()
 
-    def stop(self) -> None:
+    def mark_must_stop(self) -> None:
         """Records that the work must stop. The validity is unchanged."""
         self._shared_memory[_MUST_STOP_INDEX] = 1
 
-    def end(self) -> None:
+    def expire_now(self) -> None:
         """Expires the validity immediately."""
         self._shared_memory[_DEADLINE_INDEX] = 0
 

@@ -26,10 +26,12 @@ class _LocalLockState:
     def __init__(self) -> None:
         # Held by the worker that is using the lock, so that a second call raises NestedError.
         self.worker_mutex = threading.Lock()
-        self.last_tokens: dict[int, int] = {}  # The most recent fencing token of each shard. A leader uses the key 0.
+        self.last_token_by_shard: dict[
+            int, int
+        ] = {}  # The most recent fencing token of each shard. A leader uses the key 0.
         self.logged_warnings: set[str] = set()
         # Whether the parent process had a worker for this lock when it forked this process.
-        self.runs_in_parent = False
+        self.has_worker_in_parent = False
         self.worker: Worker | None = None
 
 
@@ -40,7 +42,7 @@ _local_lock_states: dict[str, _LocalLockState] = {}
 
 def _on_fork() -> None:
     for lock_state in _local_lock_states.values():
-        lock_state.runs_in_parent |= lock_state.worker_mutex.locked()
+        lock_state.has_worker_in_parent |= lock_state.worker_mutex.locked()
         lock_state.worker_mutex = threading.Lock()
 
 
@@ -82,8 +84,8 @@ class Worker:
         Each token is admitted only once: the resign request for a used token may still be in flight, and would release
         the lock while new work runs.
         """
-        is_new = self._lock_state.last_tokens.get(shard) != term.token
-        self._lock_state.last_tokens[shard] = term.token
+        is_new = self._lock_state.last_token_by_shard.get(shard) != term.token
+        self._lock_state.last_token_by_shard[shard] = term.token
         return is_new and not term.stop_error()
 
     def new_request(self, suffix: str = "", running: Iterable[Term] = ()) -> Request:
@@ -99,11 +101,11 @@ class Worker:
         return self.new_request("/resign")._replace(method="POST", body=body)
 
     async def poll_once(
-        self, running: Collection[Term], query: str = "", wait: float = 0, *, waits: bool = False
+        self, running: Collection[Term], query: str = "", wait: float = 0, *, is_long_running: bool = False
     ) -> Response:
         """Sends one poll, in a batch with the polls of the process's other workers if possible.
 
-        With ``waits``, it raises ``ClosedError`` when the client is closed.
+        With ``is_long_running``, it raises ``ClosedError`` when the client is closed.
         """
         if self.fork_detector.is_forked():  # Parent and child share the worker ID, so both would get the term.
             raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
@@ -111,10 +113,14 @@ class Worker:
             body: Json = {"lock": self.lock, "worker": self._id}
             for term in running:  # A leader has one term at most.
                 body["fencingToken"] = term.token
-            if response := await self._batcher.poll(body, self.sidecar.require_open if waits else lambda: None):
+            if response := await self._batcher.poll(
+                body, self.sidecar.require_open if is_long_running else lambda: None
+            ):
                 return response
         self._stream.start()
-        return await self.sidecar.send(self.new_request(query, running), wait + REQUEST_TIMEOUT, waits=waits)
+        return await self.sidecar.send(
+            self.new_request(query, running), wait + REQUEST_TIMEOUT, is_long_running=is_long_running
+        )
 
     async def poll_with_retry(
         self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0
@@ -124,9 +130,9 @@ class Worker:
         If a response grants a term but took longer than the poll interval, much of its validity is used up, and new
         work would lose the lease almost immediately. In that case it polls once more, unless work is already running.
         """
-        send = functools.partial(self.poll_once, running, suffix, wait, waits=True)
+        send = functools.partial(self.poll_once, running, suffix, wait, is_long_running=True)
         response = await self.sidecar.read_lock_state(self.lock, mode, send)
-        if self._lock_state.runs_in_parent and not response.body.get("pollAfterMs"):
+        if self._lock_state.has_worker_in_parent and not response.body.get("pollAfterMs"):
             raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
         self.record_poll_interval(response)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
