@@ -22,18 +22,20 @@ const (
 	probeTimeoutSeconds  = 5
 	renewDeadlineSeconds = 10
 
-	// The outage timeout is how long a leader under Lead may be unable to use the API server before it resigns. With an
-	// older sidecar, which cannot report standbys, the same pod may be elected again. The timeout then doubles each
-	// time, up to the maximum.
+	// The outage timeout is how long a leader that was started by Lead may be unable to use the API server before it
+	// resigns. An older sidecar cannot report whether a standby exists, so the same pod may be elected again. The
+	// timeout therefore doubles after each such resignation, up to the maximum.
 	initialOutageTimeoutSeconds = 15
 	maxOutageTimeoutSeconds     = 120
 
-	// reelectionWindowSeconds is how long a leader that resigned without knowing of a standby may campaign again although
-	// it cannot use the API server. A healthy standby would take the lock well within this time.
+	// reelectionWindowSeconds is how long a former leader may campaign again although it cannot use the API server.
+	// This applies only if it resigned without knowing whether a standby exists. A healthy standby would take the lock
+	// well within this time.
 	reelectionWindowSeconds = 10
 
 	// maxInformerBackoffSeconds limits how long a standby waits for its informers to reconnect after an outage. An
-	// informer backs off for up to twice the length of the outage, but watchRetryTransport keeps that below this limit.
+	// informer normally backs off for up to twice the length of the outage, but watchRetryTransport retries its watch
+	// as soon as the outage ends.
 	maxInformerBackoffSeconds = 10
 
 	errorLogPeriodSeconds = 30
@@ -41,8 +43,8 @@ const (
 
 const maxProbeURLs = 3
 
-// An apiServerMonitor probes the API server, so that the lock stays with a pod that can use it. Lease-based election
-// has this property by design, but a lock in Redis does not.
+// An apiServerMonitor probes the API server, so that the lock stays with a pod that can use it. A leader that loses the
+// API server also loses a Kubernetes Lease, but it could keep renewing a lock in Redis.
 //
 // A standby that cannot use the API server does not campaign. A leader that cannot use it therefore resigns if a
 // standby is waiting. An older sidecar cannot report standbys, so with one the leader always resigns.
@@ -81,8 +83,8 @@ func (a *apiServerMonitor) addProbeURL(address string) {
 }
 
 // probe checks that the API server is usable by reading an object, which exercises authentication, authorization and
-// etcd. One successful URL is enough, because a single resource kind can fail for unrelated reasons. Until a URL is
-// known, it reads /readyz.
+// etcd. One successful URL is enough, because a single resource kind can fail for unrelated reasons. While probeURLs is
+// still empty, it reads /readyz instead.
 func (a *apiServerMonitor) probe(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeoutSeconds*a.timeUnit)
 	defer cancel()
@@ -157,8 +159,9 @@ func (a *apiServerMonitor) recoverySignal() <-chan struct{} {
 	return a.outageEnded
 }
 
-// mayStartLeading reports whether this pod may start leading. Outside the resume window, that needs a usable API server and
-// fresh caches, because stale caches may lack the previous leader's changes.
+// mayStartLeading reports whether this pod may start a term as the leader. That needs a usable API server and fresh
+// informer caches, because stale caches may lack the previous leader's changes. Until reelectionWindowEnd, neither is
+// required.
 func (a *apiServerMonitor) mayStartLeading(ctx context.Context) bool {
 	return a.isInReelectionWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
 }

@@ -23,8 +23,9 @@ const (
 	// holding the Lease.
 	migrationWindow = time.Hour
 
-	// foreignHolderSeenAtAnnotation is the Lease annotation that records the start of the migration window. Its value
-	// is a time on the API server's clock, in RFC 3339 format.
+	// foreignHolderSeenAtAnnotation is the Lease annotation that records when a pod without Holdfast was last seen
+	// holding the Lease, which starts the migrationWindow. Its value is a time on the API server's clock, in RFC 3339
+	// format.
 	foreignHolderSeenAtAnnotation = "holdfast.dev/foreign-holder-seen-at"
 )
 
@@ -45,7 +46,7 @@ func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) le
 	if configured.duration <= configured.renewDeadline || configured.renewDeadline <= configured.retryPeriod || configured.retryPeriod <= 0 {
 		return defaults
 	}
-	// Poll often to notice a foreign holder quickly.
+	// Never poll less often than by default, to notice quickly if a pod without Holdfast takes the Lease.
 	configured.retryPeriod = min(configured.retryPeriod, defaults.retryPeriod)
 	return configured
 }
@@ -154,8 +155,8 @@ func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
 	}
 }
 
-// read fetches the Lease, and returns nil if it does not exist. If its spec has changed since the last read, read
-// restarts the holder's expiry time.
+// read fetches the Lease, and returns nil if it does not exist. A spec that has changed since the last read shows that
+// the holder is alive, so read then recomputes holderExpiresAt.
 func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	current, err := c.leases.get(ctx)
 	if err != nil {
@@ -175,8 +176,9 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	return current, nil
 }
 
-// renew writes the shared identity to a Lease that has no live foreign holder, and extends the renewal deadline. It
-// returns nil if this pod may lead. That includes a pod that lacks the RBAC permission to update the Lease.
+// renew updates the Lease with the holder identity that all pods of the Holdfast lock share, and extends the renewal
+// deadline. The caller must have checked that no other live elector holds the Lease. It returns nil if this pod may
+// lead, which it also may if RBAC forbids the update.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.buildRenewedLease(current)
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])
@@ -217,8 +219,8 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 	}
 	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
 
-	// Start the migration window when taking over from a foreign holder. To be safe, also restart it if the annotation
-	// is invalid or in the future.
+	// Start the migration window when taking the Lease over from a pod without Holdfast. To be safe, also restart it if
+	// the annotation is invalid or in the future.
 	text, isAnnotated := lease.Annotations[foreignHolderSeenAtAnnotation]
 	seenAt, err := time.Parse(time.RFC3339, text)
 	if isForeign && !c.isLeaseAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// exitMarginBeforeExpiry is how long before the validity expires the process exits if its work has not stopped.
+	// exitMarginBeforeExpiry is a safety margin: if the leader's work is still running when the Holdfast lease has only
+	// this much validity left, the process exits.
 	exitMarginBeforeExpiry = 100 * time.Millisecond
 
 	// overrunGracePeriod is how long the work gets to stop if the validity has already expired. That happens after a
@@ -28,8 +29,9 @@ type elector struct {
 	exit   func(code int)
 }
 
-// runTerm starts the standby runnables of t, campaigns, and leads for one term. It returns after the term has ended or
-// processCtx is cancelled, and all runnables have stopped. The error comes from a runnable or from the campaign.
+// runTerm starts the runnables of t that need no leadership, campaigns, and leads for one term. It returns once the
+// term has ended or processCtx is cancelled, but only after all runnables have stopped. The error comes from a runnable
+// or from the campaign.
 func (e elector) runTerm(processCtx context.Context, t *termManager) error {
 	ctx, cancel := context.WithCancel(processCtx)
 	defer cancel()
@@ -129,8 +131,8 @@ func goInGroup(group *sync.WaitGroup, f func()) {
 }
 
 // logIfMultipleHolders logs an error if this leader's slot is not 0, which means that the lock allows several leaders.
-// Controllers assume that they are the only reconciler. The term still starts, because released versions accept such a
-// lock.
+// Controllers assume that they are the only reconciler. It only logs, because earlier releases accept such a lock, and
+// failing would break their users.
 func logIfMultipleHolders(log logr.Logger, lease holdfast.Lease) {
 	if lease.Slot() > 0 {
 		log.Error(nil, "Several pods reconcile the same objects, because the lock allows several holders; set holders: 1", "slot", lease.Slot())

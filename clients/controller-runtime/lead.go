@@ -64,7 +64,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 				return err
 			}
 			// setup may call the API server, so wait until that is usable. Skip the wait if this pod resigned without
-			// knowing of a standby, because it may have to lead again during the outage.
+			// knowing whether a standby exists. If none does, this pod must lead again during the outage.
 			if !api.resignedWithStandbyUnknown {
 				if api.awaitUsable(ctx); ctx.Err() != nil {
 					return nil

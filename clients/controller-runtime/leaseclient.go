@@ -38,7 +38,7 @@ type leaseSnapshot struct {
 func (s *leaseSnapshot) holder() string { return ptr.Deref(s.Spec.HolderIdentity, "") }
 
 // age returns the time since the Lease was last written. renewTime comes from the holder's clock, which may be behind,
-// so the timestamps that the API server sets are considered too.
+// so age also considers the timestamps that the API server sets.
 func (s *leaseSnapshot) age() time.Duration {
 	age := s.serverTime.Sub(s.CreationTimestamp.Time)
 	if s.Spec.RenewTime != nil {

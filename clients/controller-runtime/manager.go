@@ -189,14 +189,16 @@ func (m *singleTermManager) holdKubernetesLease(term context.Context, lease hold
 	return stop, nil
 }
 
-// exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead. If the
-// manager stopped while the lease is still held and no shutdown was requested, the sidecar keeps extending the
-// validity. A fixed deadline then applies, or a process that does not exit would keep the lock forever.
+// exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead.
+//
+// If the manager has stopped by itself while the Holdfast lease is still held, the sidecar keeps renewing that lease.
+// The wait then has a fixed deadline, because a process that never exits would otherwise keep the lock forever.
 func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, cause error) {
 	hasExitDeadline := processCtx.Err() == nil && m.lease.Check() == nil
 	exitDeadline := time.Now().Add(renewDeadlineSeconds * m.api.timeUnit)
 	if errors.Is(cause, errAPIServerUnusable) {
-		// Without the API server, reconciliations cannot finish. Lease-based election would not wait for them either.
+		// Exit after only a short wait, because running reconciliations cannot finish without the API server.
+		// Lease-based election would not wait for them either.
 		exitDeadline = time.Now().Add(m.api.timeUnit)
 	}
 	for m.lease.ValidFor() > exitMarginBeforeExpiry && !m.kubernetesLeaseLost.Load() && (!hasExitDeadline || time.Now().Before(exitDeadline)) {

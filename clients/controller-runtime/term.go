@@ -32,7 +32,8 @@ type termManager struct {
 	runnables sync.WaitGroup
 }
 
-// A phase is the standby or the leading part of a termManager's lifetime. ctx is only valid after started is closed.
+// A phase is one part of a termManager's lifetime: it begins either when the process becomes a standby, or when it
+// becomes the leader. ctx is only valid after started is closed.
 type phase struct {
 	started chan struct{}
 	ctx     context.Context

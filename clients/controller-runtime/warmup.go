@@ -20,8 +20,8 @@ type warmable interface{ Warmup(context.Context) error }
 type cacheProvider interface{ GetCache() cache.Cache }
 
 // A warmUpManager is the manager that Lead passes to the first setup call. Its controllers never reconcile, and only
-// start the informers for their watches. If the next term's controllers did that instead, a standby's work queues would
-// grow with every object that ever existed.
+// start the informers for their watches. The real controllers cannot do that in a standby: nothing drains their work
+// queues there, so those would grow with every object that ever existed.
 type warmUpManager struct {
 	manager.Manager
 

@@ -8,8 +8,9 @@ import (
 )
 
 // A watchRetryTransport is an http.RoundTripper that holds back a watch request that fails during an API server outage,
-// and retries it when the outage ends. Otherwise the informer would back off for up to a minute, and as long again
-// before it relists. Meanwhile a leader would miss changes, and a standby could not lead.
+// and retries it when the outage ends. Otherwise the informer would back off for up to a minute, and then wait up to
+// another minute before it lists the objects again. Meanwhile a leader would miss changes, and a standby could not
+// lead.
 type watchRetryTransport struct {
 	next          http.RoundTripper
 	api           *apiServerMonitor

@@ -26,7 +26,8 @@ const (
 	maxKeysPerCall   = 16
 )
 
-// pidHeader names this process in each acquire request, so that the sidecar can drop its waiting requests if it freezes.
+// pidHeader sends this process's PID with each acquire request. If the process freezes, the sidecar can then drop its
+// waiting requests.
 var pidHeader = http.Header{"Holdfast-Pid": {strconv.Itoa(os.Getpid())}}
 
 // An Option changes how keys are acquired.
@@ -43,20 +44,21 @@ func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.maxWait = duration }
 }
 
-// KeepFor keeps the key locked for a duration, from one second to 24 hours, after the work has returned nil.
-// It is only for single-key calls. The time counts from the release, so see [Client.Once] before you use it for a scheduled job.
-// If the lock has several holders, it keeps only the caller's slot.
+// KeepFor keeps the key locked for a duration, from one second to 24 hours, after the work has returned nil. It cannot
+// be used with [Client.WithKeys]. The time counts from the release, so see [Client.Once] before you use it for a
+// scheduled job. If the lock has several holders, it keeps only the caller's slot.
 func KeepFor(duration time.Duration) Option {
 	return func(r *keyRequest) { r.keepFor = &duration }
 }
 
-// Once runs work once, even if many processes call it for the same key, and reports whether this call has run it.
-// Without an error, the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
+// Once runs work once, even if many processes call it for the same key, and reports whether this call has run it. A nil
+// error means that this or another process has completed the work. If the process that runs it crashes or fails, one of
+// the waiting processes runs it.
 //
 // The work counts as done for keepFor, from one second to 24 hours. That time counts from the release, not from the
-// start, so a scheduled job with a fixed key skips its next run when its duration plus keepFor exceeds its period.
-// Give each due time its own key, such as "report-2030-01-31T03:00:00Z", and a keepFor that outlasts the latest call
-// for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
+// start, so a scheduled job with a fixed key skips its next run when its duration plus keepFor exceeds its period. Give
+// each scheduled time its own key, such as "report-2030-01-31T03:00:00Z", and a keepFor that is long enough to cover
+// the last call for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
 //
 // The lock must have holders: 1. If it allows several holders, Once releases the key without running the work, and
 // returns [ErrRefused].
@@ -85,11 +87,12 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 // errHeldByKeepFor is the ErrHeld of a key that is still locked because its last holder released it with KeepFor.
 var errHeldByKeepFor = fmt.Errorf("%w", ErrHeld)
 
-// WithKey runs work while this process holds a key of a lock of mode Mutex. A key is any text that is not empty.
-// It does not skip a job that runs elsewhere; [Client.Once] does.
-// It returns the error of the work, the cause of ctx, or one of this package's errors.
-// Pass the work's context to inner calls, so that a call for the same key returns [ErrNested].
-// Begin and commit transactions inside the work, because one that began earlier commits after the release.
+// WithKey runs work while this process holds a key of a lock of mode Mutex. A key is any non-empty text. WithKey
+// returns the error of the work, the cause of ctx, or one of this package's errors. To skip a job that another process
+// has already run, use [Client.Once] instead.
+//
+// Pass the work's context to nested calls, so that a call for the same key returns [ErrNested]. Begin and commit
+// transactions inside the work. A transaction that began earlier commits after the key is released.
 func (c *Client) WithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
 	name, err := keyName(key)
 	if err != nil {
@@ -101,18 +104,19 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 	})
 }
 
-// TryWithKey is like [Client.WithKey], but returns [ErrHeld] at once while another caller holds the key, and never takes
-// the key on that holder's release. A holder that has crashed counts as holding until its lease has expired. A call
-// after that waits for up to one lease plus the lock's lockDelay, and acquires the key.
+// TryWithKey is like [Client.WithKey], but returns [ErrHeld] immediately if another caller holds the key, instead of
+// waiting for its release. A crashed holder counts as holding the key until its lease expires. A call after that waits
+// for up to one lease duration plus the lock's lockDelay, and then acquires the key.
 //
-// With a sidecar of an earlier release, ErrHeld may take a third of a lease. With [Wait], it returns [ErrRefused].
+// With an older sidecar, it may take a third of the lease duration to return ErrHeld. Passing the [Wait] option makes
+// it return [ErrRefused].
 func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
 	return c.WithKey(ctx, lock, key, work, append(slices.Clip(options), func(r *keyRequest) { r.isTry = true })...)
 }
 
-// WithKeys is like [Client.WithKey] for all of 1 to 16 keys, or none. The work gets a lease for each key.
-// Such calls never deadlock, whatever the order of their keys. To get the keys of a holder that has crashed,
-// [Wait] for longer than a lease.
+// WithKeys is like [Client.WithKey], but acquires 1 to 16 keys, either all of them or none. The work gets a lease for
+// each key. Such calls never deadlock, whatever the order of their keys. To take over keys from a crashed holder, pass
+// a [Wait] that is longer than the lease duration.
 func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work func(context.Context, map[string]Lease) error, options ...Option) error {
 	names := make([]string, len(keys))
 	for i, key := range keys {
@@ -133,10 +137,12 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 	})
 }
 
-// A heldKeyContextKey maps a key to its term in the context of the work that holds it, to detect reentrant calls.
+// A heldKeyContextKey is the context key under which a work's context stores the term of a lock key that it holds. It
+// is used to detect a nested call for the same key.
 type heldKeyContextKey struct{ url, lock, name string }
 
-// An innermostKeyContextKey maps to the term of the innermost work in a context, to detect that a caller holds any key.
+// An innermostKeyContextKey is the context key under which a work's context stores the term of the innermost enclosing
+// WithKey or WithKeys call. It is used to detect that a caller already holds some key.
 type innermostKeyContextKey struct{ url string }
 
 // runWithKeys validates the options, acquires the keys, renews them while work runs, and releases them.
@@ -202,8 +208,9 @@ func (r response) releaseRequest() request {
 	return request{method: http.MethodDelete, path: "/v1/leases/" + r.LeaseID}
 }
 
-// isDuplicateRequest reports whether the sidecar has rejected a repeated request ID, because the original request had
-// another wait or its lease has ended. Unlike a refusal, such a 409 names no holder.
+// isDuplicateRequest reports whether the sidecar has rejected a request because its ID was used before. It does so if
+// the original request had a different wait, or if its lease has ended. Such a 409 response names no holder, unlike the
+// 409 for a held key.
 func (r response) isDuplicateRequest() bool {
 	return r.status == http.StatusConflict && r.Holder == nil
 }
@@ -241,14 +248,16 @@ func (k keyRequest) retryDeadline() time.Duration {
 	return k.startedAt + min(max(k.maxWait, requestTimeout), forever/2)
 }
 
-// tryAcquire acquires a key only if it is free or its holder has crashed. It emulates that for an older sidecar.
+// tryAcquire implements TryWithKey: it acquires a key only if it is free or its holder has crashed. An older sidecar
+// has no such request, so tryAcquire then combines two other requests to the same effect.
 func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response, error) {
 	k.WaitFor = "overdue"
 	t, r, err := c.acquireWithRetries(ctx, k)
 	if r.status != http.StatusBadRequest {
 		return t, r, err
 	}
-	// The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
+	// The sidecar is too old to support waitFor "overdue". Do not remember that, because it may be upgraded at any
+	// time.
 	k.Wait, k.WaitFor = "0ms", ""
 	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
 		t, r, err = c.acquireWithRetries(ctx, k)
@@ -258,7 +267,8 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 		if string(r.Holder) != "null" {
 			break
 		}
-		// A refusal without a holder means split votes. Retry, or else all competing callers could give up on a free key.
+		// A refusal that names no holder means that competing callers each got only a minority of the Redis nodes.
+		// Retry, or else all of them could give up on a free key.
 		if time.Since(begun) >= requestTimeout {
 			return nil, r, err
 		}
@@ -297,7 +307,8 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			}
 			r, err = c.sendWithLivenessChecks(ctx, left, k)
 		}
-		// A refusal of a repeated try is final, because a new request could take the key on its holder's release.
+		// After a lost response, a refusal normally leads to a new request. For TryWithKey it is final, because a new
+		// request could get the key when its holder releases it, which TryWithKey must never do.
 		isRefusalFinal := (!isResponseMissing || (k.isTry && !r.isDuplicateRequest())) && (k.isNonWaiting || clock.Now()-k.startedAt >= k.maxWait)
 		isResponseMissing = r.status == 0
 		switch {
@@ -326,8 +337,9 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 	return nil, response{}, context.Cause(ctx)
 }
 
-// recoverLease fetches the lease of a request whose response was lost, without waiting again. It repeats the request ID
-// without a wait. If the sidecar rejects that as a duplicate, it responds to the original request at once.
+// recoverLease fetches the lease of a request whose response was lost, without waiting for the key again. It first
+// resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the original request,
+// which the sidecar then answers immediately.
 func (c *Client) recoverLease(ctx context.Context, k keyRequest) (response, error) {
 	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWait())
 	if r.isDuplicateRequest() {
@@ -345,7 +357,8 @@ func (k keyRequest) withoutWait() keyRequest {
 func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
 	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
-	// An older sidecar ignores the header. It responds to the original request at once if that has a lease.
+	// An older sidecar ignores Holdfast-Cancel, and rejects the request as a duplicate. Resend the original request,
+	// which returns its lease immediately if it has one, so that the lease can be released.
 	if r.isDuplicateRequest() {
 		r, _ = c.sendWithTimeout(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
 	}

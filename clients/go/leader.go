@@ -29,7 +29,8 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	defer w.close()
 	w.joinBatcher()
 	for {
-		// An older sidecar treats this request as a long poll. A current one responds immediately.
+		// With this query, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
+		// responds immediately.
 		r, err := w.pollWithRetry(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
 		if err != nil {
 			return err
@@ -52,8 +53,8 @@ func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
 	return r.HasStandby, err
 }
 
-// runLeaderTerm runs work for the term that r grants, and then resigns. isDone is false if the term was unusable or was
-// lost, in which case Lead campaigns again.
+// runLeaderTerm runs work for the term that r grants, and then resigns. isDone is false if the work could not start
+// under this term, or if the term was lost. Lead then campaigns again.
 func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
 	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
 	defer func() {

@@ -54,7 +54,7 @@ type term struct {
 	// deadline is when the validity expires, as a clock.Now value.
 	deadline time.Duration
 	// maxValidity is the largest validForMs received so far, and serves as an estimate of the lease duration. The first
-	// value alone may be too short.
+	// value alone is too short if the lease was close to expiry at that time.
 	maxValidity time.Duration
 	// expiryTimer checks the deadline, and measures process stalls by how late it fires.
 	expiryTimer *time.Timer
@@ -117,8 +117,8 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	}
 }
 
-// scheduleExpiryCheckLocked resets expiryTimer. Once the remaining work time is half of the lease or less, renewals are
-// overdue, and the timer fires frequently so that its lateness reveals whether this process is stalled.
+// scheduleExpiryCheckLocked resets expiryTimer. Renewals count as overdue once the work must stop within half a lease
+// duration. The timer then fires frequently, because a timer that fires late shows that this process is stalled.
 func (t *term) scheduleExpiryCheckLocked() {
 	left := t.workTimeLeftLocked()
 	delay := left - t.maxValidity/2
@@ -170,7 +170,8 @@ func (t *term) scheduleOverrunWarningLocked() {
 	})
 }
 
-// check returns the reason why the work must stop, or nil. It marks the term as lost if the work time has run out.
+// check returns the reason why the work must stop, or nil. It also records the term as lost once only the last tenth of
+// the lease duration remains.
 func (t *term) check() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -227,12 +228,12 @@ const (
 	pollsPerLease    = 10 // fallback for older sidecars, whose responses have no pollAfterMs
 )
 
-// refreshInterval returns the delay until the next renewal or poll: pollAfter, or the lease duration divided by
-// requestsPerLease if pollAfter is 0. The delay is capped at half of the remaining work time, because a slow response
-// has already used up part of its validity.
+// refreshInterval returns the delay until the next renewal or poll. That is pollAfter, or the lease duration divided by
+// requestsPerLease if pollAfter is 0. The delay is at most half of the time until the work must stop, because a slow
+// response has already used up part of the validity that it grants.
 func (t *term) refreshInterval(requestsPerLease, pollAfter time.Duration) time.Duration {
 	if supervision.FromContext(t.ctx) != nil {
-		// holdfast-run stops its program seconds before the deadline, so it must refresh the deadline more often.
+		// Renew more often under holdfast-run, because it stops its program several seconds before the lease expires.
 		requestsPerLease, pollAfter = 4*requestsPerLease, 0
 	}
 	t.mu.Lock()

@@ -35,8 +35,8 @@ var batchers = struct {
 	byURL map[string]*pollBatcher
 }{byURL: map[string]*pollBatcher{}}
 
-// A batchedPoll is one worker's entry in a batch request. Each worker submits its own polls, so that the polls of other
-// workers cannot keep a finished or blocked worker alive in the sidecar.
+// A batchedPoll is one worker's entry in a batch request. A batch contains only the workers that have submitted a poll
+// themselves, so the sidecar still notices when one of them has finished or is blocked.
 type batchedPoll struct {
 	Lock         string `json:"lock"`
 	Worker       string `json:"worker"`

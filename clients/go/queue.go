@@ -22,9 +22,9 @@ const (
 	maxCallsPerKey          = 4
 	maxMultiKeyCallsPerKey  = 32
 	maxSharedPermits        = 256 // the pool of extra permits from which all key queues grow
-	multiKeyOnlyPermits     = 64  // the part of maxSharedPermits kept for WithKeys, so that it seldom waits for a key that it does not need
-	maxCallsInFlight        = 64  // Further calls send a non-waiting probe first. It also limits the concurrent probes.
-	maxPendingCancellations = 4   // With this many cancellations in flight, no further regular call is admitted.
+	multiKeyOnlyPermits     = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
+	maxCallsInFlight        = 64  // also the limit on concurrent probes, which are requests that do not wait
+	maxPendingCancellations = 4   // With this many cancellations in flight, new calls without priority must wait.
 )
 
 const forever = time.Duration(math.MaxInt64)
@@ -70,8 +70,9 @@ const (
 	kindProbe                         // non-waiting first requests under load; one queue serves all keys
 )
 
-// permits returns how many permits a queue of this kind starts with, and how many it can reach with shared permits.
-// Queues of requests that wait in the sidecar start with one, so that those requests cannot exhaust the pod's keys.
+// permits returns how many permits a queue of this kind starts with, and how many it can reach with shared permits. The
+// kinds whose requests wait in the sidecar start with one permit, so that such requests cannot use up the pod's key
+// limit.
 func (kind queueKind) permits() (initial, limit int) {
 	switch kind {
 	case kindMultiKey:
@@ -95,11 +96,11 @@ type queueID struct {
 // A keyQueue is a FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar.
 type keyQueue struct {
 	id           queueID
-	takenPermits chan struct{} // has one element for each permit that a call holds or that is withheld
+	takenPermits chan struct{} // has one element for each permit that a call holds, or that the queue has not borrowed yet
 
 	// callLimiter.mu guards the following fields.
 	callCount                                int
-	borrowedSharedPermits, borrowablePermits int           // permits that the queue has taken from the shared pool, and may still take
+	borrowedSharedPermits, borrowablePermits int           // how many permits the queue has borrowed from the shared pool, and how many more it may borrow
 	lastRefusal, lastFailure                 callOutcome   // the latest 409 and the latest ErrUnavailable, which queued calls may share
 	lastGrantAt                              time.Duration // when a call last got the key
 }
@@ -116,8 +117,8 @@ type callOutcome struct {
 
 type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 
-// acquire takes a call through the queues, and runs send when the call is admitted. After a success, the caller must
-// call freeKeys when it has released the keys.
+// acquire takes a call through the queues, and runs send when the call's turn has come. After a success, the caller
+// must call freeKeys when it has released the keys.
 func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
 	call := func() (o callOutcome) {
 		if o.err = c.reserveKeys(ctx, k); o.err == nil {
@@ -131,7 +132,8 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	if k.isTry {
 		return call()
 	}
-	// Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any call.
+	// Join the final-attempt queue now, although the call may never need it. A queue is deleted when its last call
+	// leaves, and this keeps its last refusal available while any call for these keys is in progress.
 	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
 	defer func() { result = c.trackGrants(finalQueue, k, result) }()
@@ -139,8 +141,8 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 		return o
 	}
 
-	// The wait ended in a queue, but only the sidecar knows whether the key is held. So the call sends one non-waiting
-	// request, or shares the refusal of a recent one.
+	// The call's wait ran out in a local queue, but only the sidecar knows whether the key is held. So the call sends
+	// one non-waiting request, or reuses the refusal that another call has just received.
 	now := clock.Now()
 	if !finalQueue.acquirePermit(ctx, max(k.retryDeadline(), now+time.Second)) {
 		return callOutcome{err: overloadError(ctx)}
@@ -153,9 +155,11 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	return c.recordOutcome(ctx, finalQueue, call())
 }
 
-// sendWithProbe sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the
-// waiting request only after a refusal. Probes are limited, so that renewals and releases never queue behind many
-// acquisitions. Requests that wait for a held key cost the sidecar almost nothing, and are not limited here.
+// sendWithProbe sends the call's acquire request. If many calls are in flight, it first sends a probe, which is an
+// acquire request that does not wait. It sends the waiting request only if the key turns out to be held.
+//
+// The number of concurrent probes is limited, so that renewals and releases never queue behind many acquisitions.
+// Waiting requests are not limited here, because they cost the sidecar almost nothing.
 func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
 	defer c.callsInFlight.Add(-1)
 	if c.callsInFlight.Add(1) <= maxCallsInFlight || k.isTry || k.holdsOtherKey {
@@ -176,8 +180,8 @@ func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acqu
 	return send(ctx, k)
 }
 
-// waitInQueues takes a permit from the queue of each key, and then runs call. It returns no outcome if the wait ends
-// first. The wait of a call without a Wait ends when an earlier call is refused.
+// waitInQueues takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's Wait
+// runs out first. For a call without the Wait option, it is false if a call ahead of it was refused meanwhile.
 func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
@@ -197,8 +201,9 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	if !k.watchesHolder() {
 		return call(), true
 	}
-	// A call without a Wait has no deadline in the queue. Instead it adopts what the calls ahead of it have found since
-	// it began: that the holder is alive, or that the sidecar is still unavailable after this call's retry deadline.
+	// A call without the Wait option has no deadline in the queue. Instead it uses the results of the calls ahead of
+	// it. A refusal since this call began shows that the holder is alive. A failure after this call's retry deadline
+	// shows that the sidecar has been unavailable for too long.
 	refusal, failure := c.lastOutcomes(q)
 	if refusal.err != nil && refusal.completedAt >= k.startedAt {
 		return callOutcome{}, false
@@ -275,7 +280,7 @@ func newKeyQueue(id queueID) *keyQueue {
 	return q
 }
 
-// addSharedPermitLocked lets one more call of this queue go to the sidecar, by releasing a withheld permit.
+// addSharedPermitLocked lets one more call of this queue go to the sidecar, by borrowing a permit from the shared pool.
 func (q *keyQueue) addSharedPermitLocked() {
 	q.borrowedSharedPermits++
 	q.borrowablePermits--
@@ -307,7 +312,8 @@ func sendBefore(ctx context.Context, channel chan<- struct{}, deadline time.Dura
 	return false
 }
 
-// A keyReservation is a call that waits until its keys fit into the pod's limit. Its channel is full until it is admitted.
+// A keyReservation is a call that waits until its keys fit into the pod's limit. The pending channel stays full until
+// they do.
 type keyReservation struct {
 	keys    int
 	pending chan struct{}
@@ -322,7 +328,8 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	if k.isTry || k.holdsOtherKey {
 		waiting = &c.priorityWaiters
 	} else if c.admittedKeys+r.keys > maxPodKeys-reservedPodKeys && c.admittedOrWaitingKeys <= maxPodKeys {
-		// A regular call may use the reserved keys too, if all calls still fit into the pod's limit after a short delay.
+		// The call needs some of the keys that are set aside for priority calls. Let it use them if, after a short
+		// delay, the keys of all running and waiting calls still fit into the pod's limit.
 		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
 		if c.mu.Lock(); c.admittedOrWaitingKeys <= maxPodKeys {

@@ -64,7 +64,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 		return err
 	}
 	defer w.close()
-	// Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
+	// Check the lock's mode first. If it were a Leader lock, a poll with a worker ID could make this worker its leader.
 	if err := c.JoinShards(ctx, lock); err != nil {
 		return err
 	}

@@ -165,9 +165,9 @@ func readLockState(ctx context.Context, lock, mode string, send func() (response
 	return response{}, context.Cause(ctx)
 }
 
-// streamEvents reads a server-sent event stream until ctx is cancelled, and reconnects whenever isWanted returns true.
-// It calls onEvent with the data of each event, and with "" when a connection closes. Only the cancellation of ctx
-// closes an open stream from this side.
+// streamEvents reads a server-sent event stream until ctx is cancelled, and reconnects after a disconnect as long as
+// isWanted returns true. It calls onEvent with the data of each event, and with "" when a connection closes. An open
+// stream stays open when isWanted turns false.
 func (c *Client) streamEvents(ctx context.Context, events request, isWanted func() bool, onEvent func(data string)) {
 	for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
 		if !isWanted() {

@@ -23,8 +23,8 @@ import (
 const (
 	// leaseDuration matches the real default, which is long enough that a slow test does not lose its lock.
 	leaseDuration = 10 * time.Second
-	// maxAcquireWait limits how long one acquire request blocks. It is about as long as a real sidecar observes a key's
-	// holder for a request with waitFor "vanished".
+	// maxAcquireWait limits how long one acquire request blocks. A real sidecar takes about as long to find out whether
+	// a key's holder is still alive (waitFor "vanished").
 	maxAcquireWait    = 3 * time.Second
 	maxKeysPerRequest = 16
 	pollAfterMs       = 20
@@ -233,7 +233,7 @@ func (l *Locks) release(id string, keepFor time.Duration) (int, jsonObject) {
 }
 
 // poll handles a worker's poll. Shards are assigned round-robin to the workers in their order of arrival, and the
-// leadership to the first one. The worker only gets new grants if wantsMore is true.
+// leadership to the first one. The worker only gets a new shard or the leadership if wantsMore is true.
 func (k *lockState) poll(pod int, id string, wantsMore bool) jsonObject {
 	state := jsonObject{"mode": k.mode, "pollAfterMs": pollAfterMs}
 	if k.mode == "Mutex" || id == "" {

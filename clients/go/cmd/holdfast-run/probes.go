@@ -40,8 +40,8 @@ func createProbeMarker(o options) {
 	_ = os.Mkdir(o.statePath()+probeMarkerSuffix, 0o755)
 }
 
-// probeReadiness implements --ready. It fails if the program's last start failed, or if the program has not passed
-// appHealth by the end of the startup period.
+// probeReadiness implements --ready. It fails if the program's last start failed, or if the program has not passed the
+// lock's health check (spec.appHealth) by the end of the startup period.
 func probeReadiness(o options) (int, error) {
 	s, err := readStateWithRetry(o)
 	if err != nil {
@@ -57,8 +57,8 @@ func probeReadiness(o options) (int, error) {
 	return 0, nil
 }
 
-// probeLiveness implements --live-after. It succeeds in a standby and until the program has run for that duration.
-// After that, it replaces this process with the check command.
+// probeLiveness implements --live-after. It succeeds while the program is not running, or has run for less than the
+// flag's duration. After that, it replaces this process with the check command.
 func probeLiveness(o options, check string) (int, error) {
 	s, err := readStateWithRetry(o)
 	if err != nil {
@@ -73,8 +73,8 @@ func probeLiveness(o options, check string) (int, error) {
 	return exitCodeCannotStart, syscall.Exec(check, o.command, os.Environ())
 }
 
-// warnIfNoReadinessProbe logs a warning if no --ready probe has run. The cluster's admission policy warns about that
-// too, but it cannot see holdfast-run in the ENTRYPOINT of an image.
+// warnIfNoReadinessProbe logs a warning if no --ready probe has run. Holdfast's ValidatingAdmissionPolicy warns about a
+// missing probe too, but it sees only the pod spec, and so misses a holdfast-run in the image's ENTRYPOINT.
 func warnIfNoReadinessProbe(o options) {
 	if _, err := os.Stat(o.statePath() + probeMarkerSuffix); err != nil && os.Getenv("KUBERNETES_SERVICE_HOST") != "" && !o.once && o.key == "" {
 		log.Printf("a release that crashes would replace all pods; add the readiness probe [holdfast-run, --ready, %s] and minReadySeconds: 30", o.lock)

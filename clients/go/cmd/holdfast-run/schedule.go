@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// killMarginBeforeExpiry is how long before the lease expires the program gets SIGKILL. BenchmarkLateKill measures how much of
-	// it is lost to throttling under a CPU limit.
+	// killMarginBeforeExpiry is how long before the lease expires the program gets SIGKILL. The margin allows for CPU
+	// throttling, which can delay the signal. BenchmarkLateKill measures that delay.
 	killMarginBeforeExpiry = time.Second
 
 	maxGracePeriod = 6 * time.Second
@@ -27,9 +27,10 @@ func newStopSchedule(grace time.Duration) stopSchedule {
 	return stopSchedule{grace: grace, killAt: noDeadline}
 }
 
-// minValidityToStart returns the validity that the lease needs before the program may start. With less, SIGTERM would
-// be due before the next renewal, by which time the validity has fallen to about 62% of its peak. The result is capped,
-// because a sidecar never grants more than ten seconds of validity, however long the lease is.
+// minValidityToStart returns the validity that the lease needs before the program may start. Between two renewals, the
+// validity falls to about 62% of its peak. That remainder must still cover the grace period and killMarginBeforeExpiry,
+// or the program would get SIGTERM although renewals succeed. The result is capped, because a sidecar never grants more
+// than ten seconds of validity, however long the lease is.
 func minValidityToStart(grace time.Duration) time.Duration {
 	return min((grace+killMarginBeforeExpiry+400*time.Millisecond)*100/62, 9700*time.Millisecond)
 }
@@ -39,8 +40,8 @@ func minValidityToStart(grace time.Duration) time.Duration {
 func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
 	untilKill := min(validFor-killMarginBeforeExpiry, s.killAt-now)
 	if !s.isStopping && (mustStop || untilKill <= s.grace) {
-		// Fix the SIGKILL time now. Otherwise, if renewals recover, a program that hangs during shutdown would keep the
-		// lock forever.
+		// Set a final deadline for SIGKILL now. Otherwise, if renewals recover, a program that hangs during shutdown
+		// would keep the lock forever.
 		terminate, s.isStopping, s.killAt = true, true, now+untilKill
 	}
 	if s.isStopping {

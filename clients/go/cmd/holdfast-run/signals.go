@@ -54,8 +54,9 @@ func isSuOrRunuser(pid int) bool {
 	return slices.Contains([]string{"su", "runuser"}, procStatusField(pid, "Name"))
 }
 
-// handlesStopSignal reports whether a process reacts to an image's custom stop signal. The shell of an entrypoint
-// script does not: it ignores SIGWINCH and SIGQUIT, and after SIGINT it keeps waiting for its child.
+// handlesStopSignal reports whether a process reacts to a stop signal other than SIGTERM, as set by a Dockerfile's
+// STOPSIGNAL. The shell of an entrypoint script does not: it ignores SIGWINCH and SIGQUIT, and after SIGINT it keeps
+// waiting for its child.
 func handlesStopSignal(pid int, signal syscall.Signal) bool {
 	if signal == syscall.SIGINT {
 		binary, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
@@ -64,7 +65,7 @@ func handlesStopSignal(pid int, signal syscall.Signal) bool {
 		}
 	}
 	caught, _ := strconv.ParseUint(procStatusField(pid, "SigCgt"), 16, 64)
-	// A blocked signal may be read with sigwait or signalfd.
+	// Count a blocked signal as handled, because the process may read it with sigwait or signalfd.
 	blocked, _ := strconv.ParseUint(procStatusField(pid, "SigBlk"), 16, 64)
 	return (caught|blocked)&(1<<(signal-1)) != 0
 }

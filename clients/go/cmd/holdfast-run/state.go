@@ -78,7 +78,8 @@ var errSecondSupervisor = errors.New("another holdfast-run of this pod")
 
 // lockAndLoadState takes an exclusive flock on the state file, and loads the state. The flock allows only one
 // supervisor per pod for each lock or key, because a second one would resign while the first one's program is running.
-// All users and versions lock the primary file, which only requires read permission.
+// The flock is always on the primary state file, even if another user owns it, because flock needs only read
+// permission.
 func lockAndLoadState(o options) (*supervisorState, error) {
 	path := o.statePath()
 	lock, err := openOrCreate(path, 0o644)

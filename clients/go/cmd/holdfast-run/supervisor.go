@@ -48,8 +48,8 @@ type supervisor struct {
 	abort                func(int, error)
 	receivedTerminations chan os.Signal
 	signalsToForward     chan os.Signal
-	// programMutex is held while the program runs, so that the standby goroutines neither reap its processes nor log
-	// its forwarded signals as ignored.
+	// programMutex is held while the program runs, so that reapInStandby does not reap its processes, and
+	// logIgnoredSignals does not log its signals.
 	programMutex sync.Mutex
 }
 
@@ -122,8 +122,8 @@ func (s *supervisor) reapInStandby() {
 	}
 }
 
-// logIgnoredSignals logs the forwarded signals that arrive while the program is not running. Such a signal may be the
-// image's STOPSIGNAL, which a container cannot look up by itself.
+// logIgnoredSignals logs signals such as SIGHUP that arrive while there is no program to forward them to. Such a signal
+// may be the image's STOPSIGNAL, which holdfast-run cannot look up, so the message suggests --stop-signal.
 func (s *supervisor) logIgnoredSignals(ignored <-chan os.Signal) {
 	for other := range ignored {
 		if s.programMutex.TryLock() {
@@ -148,8 +148,8 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	defer cancel()
 	work := func(ctx context.Context, lease holdfast.Lease) error {
 		defer cancel()
-		// Never reuse a fencing token. Its resign request may still be in flight, and would release the lock while the
-		// program runs.
+		// Never run the program twice under the same fencing token. The request that resigned from that term may still
+		// be in flight, and would release the lock while the program runs.
 		if lease.FencingToken() != s.state.Token {
 			s.state.WasKilled = false
 			r = s.runProgram(ctx, lease)
@@ -303,8 +303,9 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 	return r
 }
 
-// updateStartupState is called once the startup period has passed, and marks the start as successful. If appHealth has
-// not passed yet, it makes the readiness probe fail instead, so that a release that hangs stops its rollout.
+// updateStartupState records the program's start as successful, and is called once startupPeriod has passed. If the
+// program has not passed the lock's health check (spec.appHealth) yet, it makes the readiness probe fail instead. That
+// stops the rollout of a version that hangs at startup.
 func (s *supervisor) updateStartupState() {
 	if !s.report.AwaitsFirstHealthPass.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false

@@ -16,8 +16,8 @@ const Header = "Holdfast-Supervisor"
 // not mistaken for stalled work.
 const OnceHeader = "Holdfast-Once"
 
-// StartFailedHeader is the HTTP header that tells the sidecar that the program's last start failed, so that other pods get
-// priority.
+// StartFailedHeader is the HTTP header that tells the sidecar that the program's last start failed, so that the lock
+// goes to another pod first.
 const StartFailedHeader = "Holdfast-Failed"
 
 // ErrSeveralHolders is wrapped by the error that Client.Once returns for a lock that allows several holders.
@@ -29,7 +29,7 @@ type Report struct {
 	// RunsOnce means that the supervisor exits after one term.
 	RunsOnce bool
 	// WasKilled means that the program got SIGKILL. Its requests to other servers may still be running, so the next
-	// holder waits for lockDelay.
+	// holder must first wait for the lock's spec.lockDelay.
 	WasKilled atomic.Bool
 	// LastStartFailed means that the program's last start failed, so other pods get priority.
 	LastStartFailed atomic.Bool

@@ -86,7 +86,8 @@ func JoinTypeAndNames(operands []string, kinds ...string) (joined []string) {
 	return joined
 }
 
-// TrimLockType removes a leading type, such as dlock in "dlock pay", if there are more than maxArgs operands.
+// TrimLockType drops the first operand if it is a name of the DistributedLock resource type, such as dlock in "dlock
+// pay". It does so only if there are more than maxArgs operands.
 func TrimLockType(operands []string, maxArgs int) []string {
 	if len(operands) > maxArgs && StartsWithType(operands, cluster.LockKind) {
 		return operands[1:]

@@ -39,7 +39,8 @@ var (
 func insertConnectionFlags(text, options string) string {
 	return kubectlCommandPattern.ReplaceAllStringFunc(text, func(start string) string {
 		parts := kubectlCommandPattern.FindStringSubmatch(start)
-		// A command with --context targets another cluster, and kubectl debug is only mentioned, never suggested.
+		// Leave two kinds of command unchanged. One with --context targets another cluster, and "kubectl debug" appears
+		// only in explanations, not as a command to run.
 		if parts[2] == "--context" || parts[2] == "debug" {
 			return start
 		}

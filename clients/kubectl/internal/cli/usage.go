@@ -25,8 +25,8 @@ func ConfigureHelp(root *cobra.Command) {
 	}
 }
 
-// NormalizeArgs rewrites the spellings that older plugin releases accept but Cobra does not: -namespace, --n, and flags
-// after "-- KEY".
+// NormalizeArgs rewrites command lines that older plugin releases accept but Cobra does not: a long flag with one dash
+// (-namespace), a short flag with two (--n), and flags that follow "-- KEY".
 func NormalizeArgs(root *cobra.Command, words []string) []string {
 	if len(words) > 0 && strings.HasPrefix(words[0], cobra.ShellCompRequestCmd) {
 		return words

@@ -105,8 +105,9 @@ type TargetImage struct {
 	CannotResumeLeases bool
 }
 
-// cannotResumeAnnotationPatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume. An
-// annotation from an earlier upgrade must be removed, because its tag may point to another image by now.
+// cannotResumeAnnotationPatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume,
+// which names an image that cannot resume saved leases. An annotation from an earlier upgrade must be removed, because
+// the image tag in it may point to another image by now.
 func cannotResumeAnnotationPatch(pod Pod, image TargetImage) []Object {
 	const annotation = "holdfast.dev/cannot-resume"
 	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
@@ -137,8 +138,9 @@ func (a API) RequestHandOver(holder Pod, lock, successor string) error {
 	return a.setResignAnnotation(holder, lock, holder.FencingToken(lock)+" "+successor)
 }
 
-// RemoveHandOverRequest removes the annotation that RequestHandOver has written. A leftover request is harmful: in a
-// rollout, the operator skips any pod that an old request names as successor, and a StatefulSet reuses its pod names.
+// RemoveHandOverRequest removes the annotation that RequestHandOver has written. A leftover request is harmful, because
+// in a rollout the operator never picks a pod that an old request names as successor. In a StatefulSet, that would also
+// exclude a new pod of the same name.
 func (a API) RemoveHandOverRequest(pod Pod, lock string) error {
 	return a.setResignAnnotation(pod, lock, nil)
 }

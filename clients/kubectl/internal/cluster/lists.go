@@ -131,8 +131,8 @@ func (a API) RereadLock(lock Lock) (Lock, error) {
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	spec := Object{"suspend": nil}
 	if suspend && lock.fluxWouldEndPause() {
-		// Take ownership of the existing field with a server-side apply, because a patch that changes nothing gains no
-		// ownership. The UID keeps the apply from creating a new lock.
+		// Flux would remove spec.suspend, so become its field manager. That takes a server-side apply, because a patch
+		// that changes nothing gains no ownership. The UID keeps the apply from recreating a deleted lock.
 		metadata := Object{"name": lock.Metadata.Name, "uid": lock.Metadata.UID}
 		manifest := Object{"apiVersion": "holdfast.dev/v1alpha1", "kind": LockKind, "metadata": metadata, "spec": Object{"suspend": true}}
 		return mutate[Lock](a, a.newPatchRequest(holdfastAPIPath, lockResource, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)

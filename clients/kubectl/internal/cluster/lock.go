@@ -159,7 +159,8 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsAppToPoll reports whether a pod counts as idle until its application polls the sidecar for this lock.
+// ExpectsAppToPoll reports whether applications are expected to poll their sidecar for this lock. If so, a pod whose
+// application has never polled counts as idle.
 func (l Lock) ExpectsAppToPoll() bool {
 	return !l.HasServiceOrReadinessGate() && !l.Spec.KeepIdleHolder
 }
@@ -175,8 +176,8 @@ func (l Lock) LeaseDuration() time.Duration {
 	return lease
 }
 
-// HasServiceOrReadinessGate reports whether the lock has a Service or a readiness gate. Clients then reach the holder through a
-// Service, and so only while it is Ready.
+// HasServiceOrReadinessGate reports whether spec.exposure routes traffic to the holder, with a Service or a readiness
+// gate. Clients then reach the holder only while its pod is Ready.
 func (l Lock) HasServiceOrReadinessGate() bool {
 	return l.Spec.Exposure.Service != nil || l.Spec.Exposure.ReadinessGate == "Holder"
 }

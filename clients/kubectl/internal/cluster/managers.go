@@ -60,8 +60,8 @@ func (l Lock) patchFieldManager() string {
 	return fieldManager
 }
 
-// ToolRevertingSuspend names the deployment tool whose next apply would revert this value of spec.suspend, because its
-// manifest has the opposite value. It returns "" if there is none.
+// ToolRevertingSuspend names the deployment tool, such as Flux or Helm, whose next apply would revert this value of
+// spec.suspend, because its manifest has the opposite value. It returns "" if there is none.
 func (l Lock) ToolRevertingSuspend(suspend bool) string {
 	if tool := l.findDeployTool(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
 		return tool
@@ -113,7 +113,8 @@ func (l Lock) lastApplied() (manifest lastAppliedManifest) {
 }
 
 // fluxWouldEndPause reports whether Flux would remove spec.suspend in its next reconciliation. That happens if Flux
-// applies the lock, and only "kubectl" field managers own the field, which includes plugins up to 0.0.7.
+// applies the lock, and the names of all field managers of spec.suspend start with "kubectl". Plugins up to 0.0.7 use
+// such a name.
 func (l Lock) fluxWouldEndPause() bool {
 	entries := l.Metadata.ManagedFields
 	return l.Spec.Suspend &&

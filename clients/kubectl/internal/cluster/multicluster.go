@@ -44,15 +44,17 @@ func (l Lock) RemoteHolder() (Term, bool) {
 	return term, true
 }
 
-// ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock. A suffix of
-// the pod's name counts only with further evidence, because ordinary pod names may contain dots too.
+// ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock. A remote
+// holder is named "pod.cluster", but a local pod's name may contain dots too. So the suffix counts as a cluster only if
+// the lock's status confirms that.
 func (l Lock) ClusterOf(term Term) string {
 	dot := strings.LastIndex(term.Pod, ".")
 	if dot < 0 || !l.IsMultiCluster() {
 		return l.Status.Cluster
 	}
 	holder, _ := l.RemoteHolder()
-	// The list of clusters is not enough: it is empty without a Redis quorum, and lacks removed clusters.
+	// Also check the remote holder and the term's message, because the list of clusters is empty without a Redis
+	// quorum, and lacks clusters that were removed.
 	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == remoteTermEndMessage {
 		return name
 	}
@@ -69,7 +71,7 @@ func (l Lock) RemoteClustersPausing() []string {
 	return l.clusterNamesMatching(func(member ClusterStatus) bool { return member.Suspended && member.Name != l.Status.Cluster })
 }
 
-// RemoteClustersWithCandidates returns the other clusters that have a candidate.
+// RemoteClustersWithCandidates returns the other clusters in which a pod competes for the lock.
 func (l Lock) RemoteClustersWithCandidates() []string {
 	return l.clusterNamesMatching(func(member ClusterStatus) bool { return member.Candidates > 0 && member.Name != l.Status.Cluster })
 }

@@ -30,7 +30,7 @@ func (d Deployment) PerNamespaceSetTemplate() (set NodeSet, isKnown bool) {
 }
 
 // FieldsDifferingFrom returns the sorted names of the spec fields in which this stored node set differs from wanted.
-// That comes from PerNamespaceSetTemplate and lacks the API server's defaults, so the comparison applies them.
+// The comparison applies the CRD's defaults, because wanted comes from PerNamespaceSetTemplate and lacks them.
 func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
 	has, wants := s.Spec, wanted.Spec
 	usesTLS := func(value string) bool { return value == "Enabled" || value == "On" }

@@ -143,8 +143,9 @@ func (d Deployment) WatchesNamespace(namespace string) bool {
 	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
 }
 
-// DisablesDefaultNodeSet reports whether the Helm value clusterNodeSet.enabled is false. Without the variable
-// HOLDFAST_OWN_NODE_SET it returns false, because the oldest charts name their variables differently.
+// DisablesDefaultNodeSet reports whether the Helm value clusterNodeSet.enabled is false. It returns false if the
+// Deployment lacks the variable HOLDFAST_OWN_NODE_SET. It then comes from one of the oldest charts, whose variables
+// have other names, so the value is unknown.
 func (d Deployment) DisablesDefaultNodeSet() bool {
 	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }

@@ -14,9 +14,9 @@ func (a API) CordonedNodes() []string {
 
 const revisionHashLabel = "controller-revision-hash"
 
-// OutdatedPods returns the names of the pods for which another of these pods has a newer revision of the same workload.
-// That is the operator's rule too. It sends requests only during a rollout. A pod whose controller cannot be read is
-// not outdated.
+// OutdatedPods returns the names of the pods that a rollout is replacing. As in the operator, a pod is outdated if
+// another of these pods has a newer revision of the same workload. A pod whose controller cannot be read is not
+// outdated. It sends API requests only if the pods of a workload differ in their revision.
 func (a API) OutdatedPods(pods []Pod) (names []string) {
 	pods = slices.DeleteFunc(slices.Clone(pods), Pod.IsTerminatingOrFinished)
 	isReplaced := func(pod Pod) bool {

@@ -16,7 +16,8 @@ const (
 	InjectLabel     = "holdfast.dev/inject"
 	LocksAnnotation = "holdfast.dev/locks"
 	HealthPort      = 4041
-	// waitContainerName names the init container that blocks a WhenHeld pod until it holds its locks.
+	// waitContainerName names the init container that keeps a pod with the start policy WhenHeld from starting until it
+	// holds its locks.
 	waitContainerName = "holdfast-wait"
 	// DefaultNodeSetName names the default node set, for locks without spec.nodeSet. It is in the operator's namespace.
 	DefaultNodeSetName = "cluster"
@@ -196,7 +197,7 @@ func (p Pod) ApplicationHasStarted() bool {
 }
 
 // HasWaitContainer reports whether the pod has the init container holdfast-wait. Without it, only the sidecar's startup
-// probe keeps a WhenHeld pod from starting.
+// probe keeps the application from starting before the pod holds its locks.
 func (p Pod) HasWaitContainer() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }

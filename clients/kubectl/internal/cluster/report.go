@@ -45,8 +45,9 @@ func (p Pod) UsesHoldfastRun(lock string) bool {
 	return strings.HasPrefix(p.LockCondition(lock).Message, "with holdfast-run, ")
 }
 
-// LacksWorker reports whether all workers of the pod have exited or stopped polling. A holder reports that only if no
-// other pod takes over. The phrase must match ConditionMessage.Flag in the Java module contract.
+// LacksWorker reports whether the sidecar says that all workers, the application's calls that poll for this lock, have
+// exited or stopped polling. A holder says so only if no other pod takes over. The phrase must match
+// ConditionMessage.Flag in the Java module contract.
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
@@ -65,7 +66,8 @@ func (p Pod) ReportsContainersNotRunning(lock string) bool {
 // HasNeverPolled reports whether the sidecar says that the application has never polled it for the lock.
 func (p Pod) HasNeverPolled(lock string) bool { return p.hasConditionFlag(lock, "never asked") }
 
-// IsPolling reports whether the sidecar says that the pod has a worker for the lock, or keeps polling for it.
+// IsPolling reports whether the sidecar says that the application is currently polling for the lock, through a client
+// library's worker or with plain requests.
 func (p Pod) IsPolling(lock string) bool { return p.hasConditionFlag(lock, "asking") }
 
 // hasConditionFlag reports whether the message of the pod's lock condition has a flag. The flag's words must match a

@@ -96,8 +96,9 @@ const (
 	PodFailed    PodPhase = "Failed"
 )
 
-// RedisNodeState says whether a Redis node can vote in its node set's quorum.
+// RedisNodeState is the state of a Redis node in a RedisNodeSet's status. It says whether the node counts toward the
+// quorum.
 type RedisNodeState string
 
-// RedisNodeVoting is the state of a healthy Redis node.
+// RedisNodeVoting is the state of a healthy Redis node, which counts toward the quorum.
 const RedisNodeVoting RedisNodeState = "Voting"

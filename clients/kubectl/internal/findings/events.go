@@ -67,16 +67,16 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	}
 }
 
-// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only record that the operator has rejected Helm values.
-// That is so for operators up to 0.0.7, which have no Configured condition, and are the only ones whose message has
-// this suffix. A later version's Event is stale if the condition is gone, as after a rollback.
+// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only sign that the operator has rejected Helm
+// values. That is so for operators up to 0.0.7, which write no Configured condition. The suffix of the message
+// identifies their Events. For a later operator, an Event without the condition is stale, as after a rollback.
 func (w warningEvent) isOnlyEvidenceOfRejectedHelmValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
 
-// checkFailedCreate adds a finding for a FailedCreate Event, unless the workload has recovered since. An Event outlives
-// its cause by an hour.
+// checkFailedCreate adds a finding for a FailedCreate Event, unless the workload has recovered since. That must be
+// checked, because Kubernetes keeps an Event for an hour.
 func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 	about, pod := w.InvolvedObject, w.workload.TemplatePod()
 	isNewer := func(pod cluster.Pod) bool {

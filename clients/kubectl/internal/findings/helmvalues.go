@@ -26,7 +26,8 @@ func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment
 		r.checkOperatorRollout(api, operator)
 	}
 	for _, lock := range r.Locks {
-		// Check the values directly, because the status of an affected lock may still say Ready.
+		// Check the operator's Helm values instead of the lock's status, because an affected lock may still be shown as
+		// Ready.
 		switch {
 		case !operator.WatchesNamespace(lock.Metadata.Namespace):
 			r.addHelmValueFault(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
@@ -97,8 +98,8 @@ func (r *Report) whyReplicaIsStuck(pod cluster.Pod) string {
 	return ""
 }
 
-// amendDefaultNodeSetFindings amends the findings about the default Redis node set whose cause also keeps a Helm value from
-// taking effect.
+// amendDefaultNodeSetFindings updates the existing findings about the default RedisNodeSet if their cause also keeps a
+// Helm value from taking effect. It extends the message, or turns the finding into a Fault.
 func (r *Report) amendDefaultNodeSetFindings() {
 	for _, set := range r.NodeSets {
 		if set.Metadata.Name != cluster.DefaultNodeSetName {

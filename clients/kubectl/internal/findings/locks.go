@@ -71,7 +71,7 @@ func (r *Report) addLockFinding(severity Severity, lock cluster.Lock, message, n
 	}
 }
 
-// overrideAssessment marks a lock as needing attention because of a finding that package rules cannot detect.
+// overrideAssessment marks a lock as needing attention because of a fault that rules.Assess cannot see.
 func (r *Report) overrideAssessment(lock cluster.Lock, f *Finding) {
 	assessment := r.Assess(lock)
 	assessment.Group, assessment.Why, assessment.NextStep = rules.NeedsAttention, f.Message, f.NextStep

@@ -46,9 +46,9 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	}
 }
 
-// checkPerNamespaceNodeSets adds a remark for each namespace's dedicated node set that lacks Helm values which changed after
-// its creation. That is not a fault, because the set belongs to the namespace's team. Edited sets are skipped, because
-// they may differ on purpose.
+// checkPerNamespaceNodeSets adds a remark for each namespace's dedicated RedisNodeSet that differs from the current
+// Helm values, which the operator applies only when it creates the set. That is not a fault, because the set belongs to
+// the namespace's team. Edited sets are skipped, because they may differ on purpose.
 func (r *Report) checkPerNamespaceNodeSets(operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
@@ -63,8 +63,9 @@ func (r *Report) checkPerNamespaceNodeSets(operators []cluster.Deployment) {
 	}
 }
 
-// describeNonVotingRedisNodes explains why not all Redis nodes of a set vote, or returns "". It merges the messages of the
-// conditions and nodes without repeats, because one failed Redis node appears in several of them.
+// describeNonVotingRedisNodes explains why some Redis nodes of a set do not count toward its quorum, or returns "". It
+// merges the messages of the conditions and nodes without repeats, because one failed Redis node appears in several of
+// them.
 func describeNonVotingRedisNodes(set cluster.NodeSet) (why string) {
 	appendOnce := func(part string) {
 		if !strings.Contains(why, part) {

@@ -61,8 +61,8 @@ func isVersionAtLeast(kubelet, minVersion string) bool {
 	return err == nil && parsed.AtLeast(version.MustParseGeneric(minVersion))
 }
 
-// checkUnsupportedControllers adds a remark for each workload whose kind gets no hand-over during a rollout, although
-// its lock would move to the new pods first under a Deployment.
+// checkUnsupportedControllers adds a remark for each workload whose kind, such as an Argo Rollout, does not support
+// hand-overs during a rollout. It reports only locks that a Deployment would hand over to its new pods first.
 func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 	for _, pod := range pods {
 		kind, name := pod.Workload().Kind, pod.Workload().Name

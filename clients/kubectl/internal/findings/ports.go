@@ -37,7 +37,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	for i, e := range endpoints {
 		switch {
 		case refused[i]:
-			// Remove the OK finding that counts the healthy locks, because it has counted this one.
+			// Remove the OK finding that counts the healthy locks, because its count includes this lock.
 			r.RetainFindings(func(f *Finding) bool { return f.Severity != OK || f.Subject != SubjectLocks })
 			r.addLockFinding(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
 				"Correct targetPort, or let the application listen on that port on all addresses; then give the port a readiness probe")
@@ -67,9 +67,9 @@ func (r *Report) endpointsWithoutReadinessProbe(lock cluster.Lock) (endpoints []
 	return endpoints
 }
 
-// refusesConnections reports whether the endpoint refuses connections. Unless the port is named http, it first connects
-// through loopback and stops if a server listens there, to avoid sending HTTP to another protocol. So it misses a
-// non-HTTP server that listens only on the loopback address.
+// refusesConnections reports whether the endpoint refuses connections, which it tests with an HTTP request. To avoid
+// sending HTTP to another protocol, it first tries a port that is not named http on the pod's loopback address, and
+// returns false if a server listens there. It therefore misses a non-HTTP server that listens only on loopback.
 func (e endpoint) refusesConnections(api cluster.API) (bool, error) {
 	api, cancel := api.WithTimeout(portProbeTimeout)
 	defer cancel()

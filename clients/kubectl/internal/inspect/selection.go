@@ -41,8 +41,8 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 	return s, nil
 }
 
-// podMatchers returns the ways in which an operand can select pods, in order of precedence. A type only decides which
-// is tried first and excludes no other, because older plugin releases ignore it.
+// podMatchers returns the ways in which an operand can select pods, in order of precedence. The TYPE in TYPE/NAME only
+// decides which way is tried first. It excludes no other way, because older plugin releases ignore it.
 func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{
@@ -61,7 +61,7 @@ func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 // belongsToWorkload reports whether a pod's owner is the named workload, or a ReplicaSet or Job that it has created.
 func belongsToWorkload(owner, workload string) bool {
 	suffix, hasPrefix := strings.CutPrefix(owner, workload+"-")
-	// A generated suffix has no vowels, so "pay" does not match the workload "pay-worker".
+	// The suffix that Kubernetes generates has no vowels, so the workload "pay" does not match the owner "pay-worker".
 	return owner == workload || hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
 }
 

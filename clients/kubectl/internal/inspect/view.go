@@ -80,7 +80,7 @@ func (p reportPrinter) hasCaveat() bool {
 }
 
 // summary returns the overall result for the headline. It is "all fine" only if everything could be read, and no lock
-// has a fault or a caveat.
+// has a fault or a warning.
 func (p reportPrinter) summary() string {
 	if faults := p.Count(findings.Fault); faults > 0 {
 		return rules.FormatCount(faults, "fault")

@@ -57,8 +57,8 @@ func mayHaveUnrecordedRemoteTerms(lock cluster.Lock, before, next cluster.Term) 
 	return lock.IsMultiCluster() && before.EndReason != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.EndReason == cluster.EndedLostQuorum)
 }
 
-// assessNotReady assesses a lock whose Ready condition is not True. If the Redis nodes are the cause, it appends any
-// disagreement between clusters, because a shared node set does not start until they agree.
+// assessNotReady assesses a lock whose Ready condition is not True. If the Redis nodes are the cause, it also says on
+// what the clusters that share them disagree, because a shared node set does not start until they agree.
 func (a lockAssessor) assessNotReady(ready cluster.Condition, isNew bool) Assessment {
 	why := ready.Message
 	isAboutNodes := slices.Contains([]cluster.Reason{cluster.NoQuorum, cluster.NodeSetStarting, cluster.ClusterNameMissing, cluster.ClusterNameTaken}, ready.Reason)

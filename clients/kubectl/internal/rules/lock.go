@@ -37,7 +37,7 @@ type LockSnapshot struct {
 // Assessment is the diagnosis of a lock: its health, the reason, and the state of each pod.
 type Assessment struct {
 	Group HealthGroup `json:"group"`
-	// Why explains the group to the user. It may be empty.
+	// Why tells the user why the lock is in this health group. It may be empty.
 	Why string `json:"why,omitempty"`
 	// NextStep is a suggested command to run next, or "".
 	NextStep string `json:"next,omitempty"`
@@ -168,8 +168,9 @@ func (a lockAssessor) assessHeld() Assessment {
 	return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 }
 
-// standbyCaveat returns a warning if only a standby has a worker while no holder has ever polled, or if every standby
-// has a caveat, so that a failover would not help. Otherwise it returns "".
+// standbyCaveat returns a warning about the standbys, or "". It warns if a standby's application is polling for the
+// lock, while no holder's application has ever polled. It also warns if every standby is impaired, so that a failover
+// would not help.
 func (a lockAssessor) standbyCaveat(holders []PodVerdict) string {
 	name, standbys := a.Lock.Metadata.Name, filterVerdicts(a.activePods, isStandby)
 	mayWork := func(pod cluster.Pod) bool {
@@ -207,7 +208,7 @@ func (a lockAssessor) assessStandbys() Assessment {
 }
 
 // assessHealthy returns the assessment of a working lock. It mentions lost redundancy, such as a cluster without a
-// standby or a Redis node that does not vote, because the next failure may stop the lock.
+// standby or a Redis node that does not count toward the quorum, because the next failure may stop the lock.
 func (a lockAssessor) assessHealthy() Assessment {
 	if why := NoStandbyMessage(a.Lock); why != "" {
 		return Assessment{Group: Healthy, Why: why, NextStep: a.describeLockCommand()}
@@ -260,8 +261,9 @@ func (a lockAssessor) assessUnheld() Assessment {
 		NextStep: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
-// mayBeInStandDown reports whether the pod resigned from its last term recently enough to still be in its standDown period.
-// Pods do not report that period, so this reads the history, where a resignation is the only release without a message.
+// mayBeInStandDown reports whether the pod may still be in its standDown period, in which it does not campaign after it
+// has resigned. Pods do not report that period, so this looks for a recent resignation in the lock's history. There, a
+// resignation is the only Released entry without a message.
 func (a lockAssessor) mayBeInStandDown(pod string) bool {
 	const maxStandDown = 24 * time.Hour
 	var last cluster.Term

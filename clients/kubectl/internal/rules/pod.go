@@ -16,8 +16,8 @@ const (
 	PodHolding PodState = "holds"
 	// PodStandby means that the pod can take the lock over, acquire keys, or take shards.
 	PodStandby PodState = "ready"
-	// PodWaiting means that the pod's containers start only once it holds this lock, or that the pod waits for an
-	// earlier lock of its list, or for the lock's switch to new Redis nodes.
+	// PodWaiting means that the pod is waiting for a normal reason. Either its containers start only once it holds this
+	// lock, or it must first acquire another of its locks, or the lock is switching to new Redis nodes.
 	PodWaiting PodState = "waits"
 	PodPaused  PodState = "paused"
 	// PodStarting means that the pod is not ready yet, but is new enough for that to be normal.
@@ -226,15 +226,17 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, NextStep: next, NeedsAttention: true}
 }
 
-// withCaveat adds a caveat to the verdict if the pod is failing, idle or unready, or lacks its readiness gate. It marks
-// no fault, because the operator decides when such a state degrades the lock.
+// withCaveat adds a warning to the verdict if the pod's containers are not running or not ready, its application has
+// never polled for the lock, or it lacks its readiness gate. The verdict does not become a fault, because the operator
+// decides when such a state degrades the lock.
 func (d podDiagnoser) withCaveat(verdict PodVerdict) PodVerdict {
 	switch name := d.lock.Metadata.Name; {
 	case d.pod.ReportsContainersNotRunning(name):
 		verdict.Why += ", but it is failing: its containers do not run"
 	case d.lock.ExpectsAppToPoll() && d.pod.HasNeverPolled(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
-	// A holder's readiness matters even without exposure, because the user's own Service may select the holder label.
+	// A holder's readiness matters even if the lock has no Service or readiness gate, because the user's own Service
+	// may select the holder label.
 	case (d.lock.HasServiceOrReadinessGate() || verdict.State == PodHolding) && d.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
 	case d.lock.HasServiceOrReadinessGate() && verdict.State == PodHolding && d.pod.Condition("Ready").Status == cluster.False:

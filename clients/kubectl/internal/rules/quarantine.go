@@ -6,12 +6,15 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// longQuarantineThreshold is the quarantine duration above which the plugin warns.
+// longQuarantineThreshold is the longest quarantine of a restarted Redis node, during which it grants no locks, that
+// causes no warning.
 const longQuarantineThreshold = 30 * time.Second
 
-// ExplainLongQuarantine returns a warning and advice if this lock's long leases force a long quarantine on its whole
-// namespace when a node of the default Redis node set restarts. Both are "" otherwise, or if the set is nil. The
-// calculation mirrors the operator's LockFile.quarantine.
+// ExplainLongQuarantine returns a warning and advice if this lock's long leases cause a long quarantine. That is the
+// time for which a restarted Redis node without storage may not grant any lock of the namespace.
+//
+// Both results are "" otherwise, if the lock does not use the default node set, or if set is nil. The calculation
+// mirrors the operator's LockFile.quarantine.
 func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next string) {
 	if set == nil || lock.Spec.NodeSet != "" || set.Spec.Storage != nil {
 		return "", ""

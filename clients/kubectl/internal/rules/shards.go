@@ -17,7 +17,7 @@ type ShardSummary struct {
 	// PendingShardCount is the spec's shard count if that differs. It takes effect when all pods have terminated.
 	PendingShardCount int   `json:"waiting,omitempty"`
 	UnownedShards     []int `json:"withoutOwner"`
-	// FlappingShards are the flapping shards: they keep changing owner, possibly because a poison message crashes each one.
+	// FlappingShards are the shards that keep changing owner, possibly because a poison message crashes each one.
 	FlappingShards []int `json:"restless"`
 }
 
@@ -83,17 +83,19 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 	return &shards
 }
 
-// A shard is flapping if it loses its owner more than maxOwnerChanges times within flappingWindow, as in the chart's
-// alert, or more than maxOwnerCrashes times by a crash. Crashes have a lower limit because the history is short, and
-// each crash adds an entry for every shard of the pod, so it may never show that many changes of one shard.
+// A shard is flapping if, within flappingWindow, it loses its owner more than maxOwnerChanges times (as in the Helm
+// chart's alert), or its owner crashes more than maxOwnerCrashes times.
+//
+// The limit for crashes is lower, because each crash adds a history entry for every shard of the pod. The history is
+// short, so it may never contain maxOwnerChanges crashes of one shard.
 const (
 	flappingWindow  = 10 * time.Minute
 	maxOwnerChanges = 5
 	maxOwnerCrashes = 2
 )
 
-// flappingShards returns those flapping shards that have lost their owner most often, and how often. Terms that ended
-// by a pod deletion, as in a rollout, or by a pause do not count.
+// flappingShards returns the shards that keep changing owner, and their number of changes. If several do, it returns
+// only those with the most changes. Terms that ended by a pod deletion, as in a rollout, or by a pause do not count.
 func (a lockAssessor) flappingShards() (shards []int, times int) {
 	shards = []int{}
 	for shard := range a.Lock.ShardCount() {
@@ -200,8 +202,8 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 		}
 		return Assessment{Group: Healthy, Why: "pods are about to acquire " + FormatShards(free)}
 	}
-	// Nothing records whether a pod polls with more=false. But without that parameter a pod accepts any number of
-	// shards unless it is too slow, so these are the two possible causes.
+	// Running pods leave a shard unowned only if they decline more shards (the query parameter more=false), or are too
+	// slow. Nothing records that parameter, so the message names both causes.
 	why, next := lack+"; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit", a.describeLockCommand()
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
 		var fault string

@@ -43,8 +43,8 @@ func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 		!s.WouldPassLockToPollingPod(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
 }
 
-// WouldPassLockToPollingPod reports whether the pod's sidecar would pass the lock on by itself, because its application has never
-// polled for the lock while another pod's does.
+// WouldPassLockToPollingPod reports whether the pod's sidecar would give the lock up without a request. It does so if
+// its own application has never polled for the lock, and another pod's application is polling.
 func (s Succession) WouldPassLockToPollingPod(pod cluster.Pod) bool {
 	name := s.Lock.Metadata.Name
 	return s.Lock.ExpectsAppToPoll() && pod.HasNeverPolled(name) &&

@@ -60,8 +60,8 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	return command
 }
 
-// splitOperands splits the operands into the lock and the optional successor pod. In "dlock pay", the first word is a
-// type, unless a lock has that name.
+// splitOperands splits the operands into the lock and the optional successor pod. In "dlock pay", the first word is the
+// resource type, unless a lock has that name.
 func (c *handOverCommand) splitOperands(operands []string) (locks []string, pod string) {
 	if operands = cli.TrimLockType(operands, 2); len(operands) < 2 {
 		return operands, ""
@@ -231,9 +231,9 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 	return holderAndToken{newHolder.Metadata.Name, newHolder.FencingToken(name)}, nil
 }
 
-// failIfRedisContradictsPods returns a permanentError if Redis contradicts the last report of one of these pods. A sidecar
-// that cannot patch its pod still hands over and acquires, but only the operator can see that, so waiting for the pod's
-// condition would be futile.
+// failIfRedisContradictsPods returns a permanentError if the operator has found that the lock's state in Redis
+// contradicts the pod condition of one of these pods. A sidecar that cannot patch its pod still releases and acquires
+// the lock, but its condition never shows that, so waiting for it would be futile.
 func failIfRedisContradictsPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
 	current, err := api.RereadLock(lock)
 	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsPod) {

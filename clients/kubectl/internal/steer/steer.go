@@ -62,7 +62,8 @@ func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// acceptFlag is the value of --accept. Its only value, "unguarded", names the same risk as in the upgrade command.
+// acceptFlag is the value of --accept. Its only value, "unguarded", accepts that the old holder's application keeps
+// running without the lock, as in the upgrade command.
 type acceptFlag struct{ acceptsRunningWithoutLock bool }
 
 func (c *acceptFlag) register(flags *pflag.FlagSet) {

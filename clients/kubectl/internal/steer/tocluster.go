@@ -42,7 +42,8 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
 	if c.acceptsRunningWithoutLock {
-		// Request the hand-over from the pod directly. The operator never does if the application would keep running.
+		// Also annotate the holder's pod directly, because the operator never requests a hand-over from a pod whose
+		// application would keep running without the lock.
 		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
 			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
 		}
@@ -93,8 +94,8 @@ func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster
 }
 
 // checkClusterMoveDone returns nil once the operator has completed this request, and otherwise an error that says why
-// not. It ignores the HandedOver condition until the status names this request, because an earlier one may have left it
-// True.
+// not. It ignores the HandedOver condition until the status names this request, because an earlier request may have
+// left the condition True.
 func checkClusterMoveDone(lock cluster.Lock, request string) error {
 	switch done := lock.Condition("HandedOver"); {
 	case lock.Status.HandOver.Request == request && done.Status == cluster.True:

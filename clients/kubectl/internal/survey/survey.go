@@ -31,7 +31,7 @@ type Resource int
 // The resources. A command requests at most one of the three that list pods.
 const (
 	PodsWithInjectLabel Resource = iota
-	// PodsNamingLocks also finds the pods that name a lock but lack the label.
+	// PodsNamingLocks lists the pods with the inject label, and also those that name a lock but lack that label.
 	PodsNamingLocks
 	AllPods
 	NodeSets

@@ -168,7 +168,8 @@ func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	// A 403 makes the snapshot incomplete, but not stale.
 	isBroken := func(failed *apiFailure) bool { return failed != nil && !failed.isForbidden() }
 	isStale := isBroken(f.locks.lastFailure) || isBroken(f.pods.lastFailure)
-	// A stale snapshot keeps its old time. Otherwise it would claim that the holders still hold their locks.
+	// While a watch is failing, keep the time of the last fresh snapshot. With the current time, the page would claim
+	// that the last known holders still hold their locks.
 	if !isStale {
 		f.lastFreshSnapshotTime = f.api.serverTime()
 	}

@@ -95,8 +95,8 @@ func (s pageServer) serve(out http.ResponseWriter, request *http.Request, wanted
 }
 
 // streamSnapshots writes a snapshot as one line of JSON after each change, until the browser disconnects. A lock that
-// is unchanged since the previous line is sent as null. Only the request's namespace is passed to the API server. No
-// header is, because one such as Impersonate-User would change the identity.
+// is unchanged since the previous line is sent as null. Of the browser's request, only the namespace reaches the API
+// server. Headers are not forwarded, because one such as Impersonate-User would change the user's identity.
 func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Request) {
 	ctx, namespace := request.Context(), request.URL.Query().Get("namespace")
 	if namespace != "" && !isNamespace(namespace) {
@@ -107,8 +107,8 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 	source, began := startSnapshotSource(ctx, s.get, namespace, s.selector), time.Now()
 	var sent map[string]*lockView
 	for ctx.Err() == nil {
-		// A tab that reconnects still shows node sets and Events. Wait briefly for the first poll, so that they do not
-		// flicker.
+		// Wait briefly for the first poll of node sets and Events. A reconnecting browser tab is still showing them, so
+		// a snapshot without them would make them flicker.
 		next := source.snapshot(time.Since(began) < maxSnapshotInterval)
 		all := maps.Clone(next.Locks)
 		for key, lock := range all {

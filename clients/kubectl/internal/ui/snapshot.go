@@ -127,7 +127,8 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 	return shown
 }
 
-// newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that why already mentions.
+// newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that the lock's explanation,
+// the parameter why, already mentions.
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
 	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsRemoteStateUnknown: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {

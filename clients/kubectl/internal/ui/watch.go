@@ -22,8 +22,8 @@ import (
 
 const (
 	listTimeout = 30 * time.Second
-	// watchServerTimeout is the time after which the API server should close a watch. HTTP/1.1 has no ping, so a watch
-	// that stays open longer reveals a dead connection.
+	// watchServerTimeout is the time after which the API server should close a watch. A watch that stays open much
+	// longer must have a dead connection, which HTTP/1.1 has no ping to detect.
 	watchServerTimeout = 30 * time.Second
 	// watchClientTimeout is when the client gives up on a watch. With HTTP/2, client-go has already dropped a dead
 	// connection after 45 s.
@@ -149,7 +149,8 @@ func (w watcher[T]) run(ctx context.Context) {
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		began := time.Now()
 		if failed := w.listAndWatch(ctx); failed != nil {
-			// List again, unless the API server is throttling or slow, when a list would only add to its load.
+			// Make the next attempt start with a full list. Skip that if the API server is throttling or slow, because
+			// a list would only add to its load.
 			if failed.Code != http.StatusTooManyRequests && (time.Since(began) < watchServerTimeout || failed.Code == http.StatusGone) {
 				w.resourceVersion = ""
 			}

@@ -21,10 +21,12 @@ type imageCheck struct {
 	image    string
 }
 
-// planImageChecks returns the checks that must pass before these pods are upgraded. The new image is checked once for
-// each combination of Kubernetes node, pull policy and pull secrets, because the kubelet stops the old sidecar before
-// it pulls the new image. Each old image that may have to save leases is checked too. Pods that save leases in shared
-// memory get separate checks, because an image may support only one kind of storage.
+// planImageChecks returns the image checks that must pass before these pods are upgraded.
+//
+// The new image is checked once for each combination of Kubernetes node, pull policy and pull secrets. A failed pull
+// would leave a pod without a sidecar, because the kubelet stops the old one first. Each old image is checked too, to
+// find out whether it can save leases. Pods that save leases in shared memory get separate checks, because an image may
+// support only one kind of storage.
 func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 	type pullConfig struct {
 		imageVariant
@@ -103,9 +105,9 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 // imageCheckResult interprets the status of a check's pod. It returns a nil error once the image has proved to start,
 // and reports whether the image can resume leases.
 //
-// Every release that runs without locks also resumes leases from a volume, and every release that accepts
-// HOLDFAST_START=Immediately also resumes them from shared memory. Earlier releases exit with code 2 and a message that
-// names HOLDFAST_LOCKS or HOLDFAST_START, which still proves that the image starts.
+// The check's settings double as a version test. A sidecar that starts without HOLDFAST_LOCKS can resume leases from a
+// volume. One that also accepts HOLDFAST_START=Immediately can resume them from shared memory. An older sidecar exits
+// with code 2 and names the rejected variable, which still proves that the image starts.
 func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
@@ -189,8 +191,8 @@ func newCheckPodName() string {
 }
 
 // injectedImage finds out which sidecar image new pods get, by creating a pod as a dry run. That needs no permission
-// outside the namespace, and includes other webhooks' changes to the image. It tries a few pods as models, because
-// one's lock may be gone or its quota full.
+// outside the namespace, and includes other webhooks' changes to the image. The dry-run pod copies an existing pod. Up
+// to five are tried, because a pod's lock may have been deleted, or its namespace's quota may be full.
 func (u *upgrader) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {

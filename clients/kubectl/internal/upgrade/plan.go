@@ -11,7 +11,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// minResumableLease is the shortest lease duration that outlasts a sidecar's restart, even on a busy Kubernetes node.
+// minResumableLease is the shortest lease duration with which a lease survives its sidecar's restart, even on a busy
+// Kubernetes node.
 const minResumableLease = 10 * time.Second
 
 // minKubeletMinorVersion is the first Kubernetes 1.x version whose kubelet restarts a sidecar when its image changes.
@@ -26,7 +27,8 @@ const (
 	riskNoHolder risk = "gap"
 	// riskLostKeys means that the application loses the Mutex keys that it holds.
 	riskLostKeys risk = "keys"
-	// riskRunsWithoutLock means that a WhenHeld application keeps running without its lock.
+	// riskRunsWithoutLock means that an application with the start policy WhenHeld keeps running after its pod has lost
+	// the lock.
 	riskRunsWithoutLock risk = "unguarded"
 )
 
@@ -65,7 +67,8 @@ type planner struct {
 	// cannotResumeLeases marks the image variants that are known to be unable to resume saved leases.
 	cannotResumeLeases map[imageVariant]bool
 	kubeletVersions    map[string]string
-	// cordonedNodes and outdatedPods are the inputs of rules.Succession.
+	// cordonedNodes names the cordoned Kubernetes nodes, and outdatedPods the pods that a rollout is replacing. Both
+	// affect the choice of a successor.
 	cordonedNodes, outdatedPods []string
 	keepHolders                 bool
 	acceptedRisks               []risk
@@ -166,9 +169,9 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 	return r.planStepForRunningPod(m, members, locks)
 }
 
-// planStepForWaitingPod plans to replace or skip a WhenHeld pod that is still waiting for its lock. Patching is unsafe:
-// the kubelet ignores a new image until the startup probe has passed, so it would stop the sidecar just as the
-// application starts.
+// planStepForWaitingPod plans to replace or skip a pod whose application has not started, because it waits for its lock
+// (start policy WhenHeld). Patching its image is unsafe. The kubelet ignores a new image until the sidecar's startup
+// probe has passed, so it would restart the sidecar just as the application starts.
 func (r planner) planStepForWaitingPod(m *plannedPod) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
@@ -262,8 +265,8 @@ func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) str
 }
 
 // mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. gVisor gives each container
-// a new boot_id, so the next sidecar discards the saved leases. For a WhenHeld pod, any RuntimeClass counts, because a
-// wrong guess would let two applications run at once.
+// a new boot_id, so the next sidecar discards the saved leases. For a pod with the start policy WhenHeld, every
+// RuntimeClass is assumed to be gVisor, because a wrong guess would let two applications run at once.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
 	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
@@ -283,8 +286,8 @@ func usesSharedMemory(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
 }
 
-// successorOf returns the best pod to take a lock over, or nil. WhenHeld pods take no part in hand-overs, because the
-// holder's application would keep running without the lock while the successor's starts.
+// successorOf returns the best pod to take a lock over, or nil. Pods with the start policy WhenHeld take no part in
+// hand-overs, because the holder's application would keep running without the lock while the successor's starts.
 func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
 	succession := rules.Succession{Lock: lock, CordonedNodes: r.cordonedNodes, OutdatedPods: r.outdatedPods}
 	for _, m := range members {

@@ -33,7 +33,8 @@ func (u *upgrader) restartSidecar(s step) error {
 	}
 	u.printLine("", "%v", s)
 	err := u.awaitStable(context.Background(), s.pod, func(current cluster.Pod) error {
-		// Fail at once instead of at the timeout, while the old image can still resume the leases.
+		// Fail immediately instead of at the timeout, so that the rollback happens while the old image can still resume
+		// the leases.
 		if err := detectSidecarFailure(s.pod, current, checkImageEvents); err != nil {
 			return permanentError{err}
 		}
@@ -179,8 +180,8 @@ func (s step) checkRecovered(current cluster.Pod) error {
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
 		}
 	}
-	// Allow for lost locks: with a readiness gate only a holder is Ready, and with WhenHeld only a holder passes its
-	// startup probe.
+	// A pod that was planned to lose a lock may stay unready. With a readiness gate only a holder is Ready, and with
+	// the start policy WhenHeld only a holder passes its startup probe.
 	isNoLonger := func(kind string) bool { return s.pod.IsConditionTrue(kind) && !current.IsConditionTrue(kind) }
 	losesNone := len(s.lostLocks) == 0
 	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsWhenHeld()) && isNoLonger("ContainersReady") {

@@ -89,7 +89,8 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 		u.printLine("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
 		return nil, nil
 	}
-	// With --image, the injected image is optional: it only decides whether waiting pods can be replaced.
+	// With --image, it is no error if the image that the webhook injects is unknown. That image then only decides
+	// whether a pod that waits for its lock can be upgraded by deleting it.
 	if u.planner.injectedImage, err = u.injectedImage(all); u.image == "" {
 		if err != nil {
 			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)

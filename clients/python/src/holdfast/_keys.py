@@ -19,7 +19,7 @@ _MAX_EXPIRED_GRANTS = 3  # A call fails after this many leases that had expired 
 _MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
 _MAX_CALLS_PER_KEY = 4
 _MAX_MULTI_KEY_CALLS_PER_KEY = 32
-_MAX_CALLS_IN_FLIGHT = 64  # Further calls send a non-waiting probe first. It also limits the concurrent probes.
+_MAX_CALLS_IN_FLIGHT = 64  # Also the limit on concurrent probes (requests that do not wait).
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
 _random = random.SystemRandom()  # An application may give the global generator the same seed in all pods.
 
@@ -28,7 +28,7 @@ _held_keys: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", de
 
 
 class KeyCall:
-    """One call of the application for one or several keys: its way through the queues, and all its requests."""
+    """One application call that acquires one or several keys. It waits in the local queues and sends the requests."""
 
     def __init__(
         self,
@@ -112,7 +112,8 @@ class KeyCall:
             raise
         if self._keep_for:
             term.keep_for_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
-        # If the lock has several slots, a nested call may acquire the same key, so the key's name is not recorded.
+        # Record the held keys, to detect nested calls. If the lock allows several holders, a nested call may acquire
+        # the same key, so record "" instead of its name.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._key_ids))))
         return term
 
@@ -128,7 +129,7 @@ class KeyCall:
             await self._sidecar.sleep(2 * RETRY_DELAY)
 
     async def _require_one_holder(self, term: Term) -> Term:
-        """Releases the key and raises if the lock has several holders. Only then does a response name a slot."""
+        """Releases the key and raises if the lock has several holders. Only such a lock's grants have a slot."""
         if "slot" in term.grant:
             await term.release()
             raise HoldfastError(
@@ -139,7 +140,8 @@ class KeyCall:
 
     async def _acquire_through_queues(self) -> Term:
         """Takes the call through the queues of its keys, and makes a final attempt if its wait ends there."""
-        # Every call refers to the final-attempt queue, so that the queue and its last refusal live as long as any call.
+        # Get the final-attempt queue now, although the call may never need it. A queue exists only while a call refers
+        # to it, and this keeps its last refusal available while any call for these keys is in progress.
         final_queue = self._key_queue("final_attempt", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
         self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body_without_wait, False
         return await self._wait_in_queues() or await self._final_attempt(final_queue)
@@ -164,8 +166,9 @@ class KeyCall:
                     return None
             if not self._watches_holder:
                 return await self._reserve_and_send()
-            # A call without a wait has no deadline in the queue. Instead it adopts what the calls ahead of it have
-            # found since it began: that the holder is alive, or that the sidecar is unavailable for too long.
+            # A call without a wait has no deadline in the queue. Instead it uses the results of the calls ahead of it.
+            # A refusal since this call began shows that the holder is alive. A failure after this call's retry deadline
+            # shows that the sidecar has been unavailable for too long.
             refusal, failure = queues[0].last_refusal, queues[0].last_failure
             if refusal and refusal.ended_at >= self._started_at:
                 return None
@@ -177,7 +180,7 @@ class KeyCall:
                 queue.leave(self._waiter)
 
     async def _final_attempt(self, final_queue: KeyQueue) -> Term:
-        """Sends one non-waiting request for a call whose wait ended in a queue, or shares a recent refusal of one.
+        """Sends one non-waiting request for a call whose wait ran out in a local queue, or reuses a recent refusal.
 
         The call cannot simply fail, because only the sidecar knows whether the key is held.
         """
@@ -213,8 +216,9 @@ class KeyCall:
     async def _send_with_probe(self) -> Term:
         """Sends the call's request. If many calls are in flight, it first sends a non-waiting probe.
 
-        Probes are limited, so that renewals and releases never queue behind many acquisitions. The waiting request
-        follows only after a refusal. It costs the sidecar almost nothing while the key is held, and is not limited.
+        A probe is an acquire request that does not wait. The waiting request follows only if the key turns out to be
+        held. The number of concurrent probes is limited, so that renewals and releases never queue behind many
+        acquisitions. Waiting requests are not limited here, because they cost the sidecar almost nothing.
         """
         try:
             self._limiter.calls_in_flight.add(self._waiter)
@@ -240,13 +244,17 @@ class KeyCall:
             queue.leave(self._waiter)
 
     async def _try_acquire(self) -> Term:
-        """Acquires the key only if it is free or its holder has crashed. Emulates that for an older sidecar."""
+        """Implements ``blocking=False``: acquires the key only if it is free or its holder has crashed.
+
+        An older sidecar has no such request, so this then combines two other requests to the same effect.
+        """
         try:
             return await self._acquire_with_retries({"waitFor": "overdue"})
         except HoldfastError:
             if self._last_response.status != 400:
                 raise
-        # The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
+        # The sidecar is too old to support waitFor "overdue". Do not remember that, because it may be upgraded at any
+        # time.
         begun = now()
         while True:
             try:
@@ -256,7 +264,8 @@ class KeyCall:
                     break
                 if refusal.body.get("keptForMs") or now() - begun >= REQUEST_TIMEOUT:
                     raise
-            # A refusal without a holder means split votes. Retry, or all competing callers could give up on a free key.
+            # A refusal that names no holder means that competing callers each got only a minority of the Redis nodes.
+            # Retry, or else all of them could give up on a free key.
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
         term = await self._acquire_with_retries({"waitFor": "vanished"})
         if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
@@ -289,7 +298,8 @@ class KeyCall:
                 await term.release()
                 expired_grants += 1
             elif response.status == 409:
-                # A refusal of a repeated try is final, because a new request could get the key on its holder's release.
+                # After a lost response, a refusal normally leads to a new request. With blocking=False it is final,
+                # because a new request could get the key when its holder releases it, which such a call must never do.
                 is_final = not earlier or (wait_fields and "holder" in response.body)
                 if is_final and (self._is_non_waiting or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
@@ -305,15 +315,15 @@ class KeyCall:
         wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body_without_wait["requestId"] = os.urandom(16).hex()
         self._unanswered_body = self._body_without_wait | wait
-        # The header names this process, so that the sidecar can drop its waiting requests if it freezes.
+        # Send this process's PID. If the process freezes, the sidecar can then drop its waiting requests.
         request = Request("POST", self._path, self._unanswered_body, f"Holdfast-Pid: {os.getpid()}\r\n")
         return await self._sidecar.send(request, left + PING_TIMEOUT, is_long_running=True)
 
     async def _recover_lease(self, original: Json) -> Response:
         """Fetches the lease of a request whose response was lost, without waiting again.
 
-        It repeats the request ID without a wait. If the sidecar rejects that as a duplicate, it responds to the
-        original request at once.
+        It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the
+        original request, which the sidecar then answers immediately.
         """
         response = await self._sidecar.send(
             Request("POST", self._path, self._body_without_wait), PING_TIMEOUT, is_long_running=True
@@ -330,7 +340,8 @@ class KeyCall:
             response = await self._sidecar.send(
                 Request("POST", self._path, self._body_without_wait, "Holdfast-Cancel: true\r\n")
             )
-            # An older sidecar ignores the header. It responds to the original request at once if that has a lease.
+            # An older sidecar ignores Holdfast-Cancel, and rejects the request as a duplicate. Resend the original
+            # request, which returns its lease immediately if it has one, so that the lease can be released.
             if _is_duplicate_request(response):
                 response = await self._sidecar.send(Request("POST", self._path, original), 1)
             if "leaseId" in response.body:
@@ -340,7 +351,10 @@ class KeyCall:
 
 
 def _is_duplicate_request(response: Response) -> bool:
-    """Returns whether the sidecar has rejected a repeated request ID, whose wait differs or whose lease has ended."""
+    """Returns whether the sidecar has rejected a request because its ID was used before.
+
+    It does so if the original request had a different wait, or if its lease has ended.
+    """
     return response.status == 409 and "holder" not in response.body
 
 

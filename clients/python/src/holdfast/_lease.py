@@ -62,8 +62,8 @@ class Lease:
 
         def run() -> T:
             with self._term.thread_tracker.track_blocking_call():
-                # Check after registering the step. Then either the exiting block waits for this step, or this check
-                # sees that the block has exited.
+                # Check the lease only after registering this thread. Then either the exiting ``async with`` block sees
+                # the thread and waits for it, or this check sees that the block has exited.
                 self.check()
                 return step(*args, **kwargs)
 

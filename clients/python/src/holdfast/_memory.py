@@ -17,8 +17,8 @@ from ._sidecar import Json
 
 # The lease duration matches the real default, which is long enough that a slow test does not lose its lock.
 _LEASE_SECONDS = 10
-# How long one acquire request blocks at most. It is about as long as a real sidecar observes a key's holder for a
-# request with waitFor "vanished".
+# How long one acquire request blocks at most. A real sidecar takes about as long to find out whether a key's holder is
+# still alive (waitFor "vanished").
 _MAX_ACQUIRE_WAIT_SECONDS = 3
 # How long after its last poll a worker is dropped, by lock mode.
 _WORKER_TIMEOUT_SECONDS = {"Leader": 1, "Shards": _LEASE_SECONDS}
@@ -167,7 +167,7 @@ class LockStore:
         return (200, {}) if entries else _GONE_RESPONSE
 
     def _poll(self, pod: object, lock: str, worker: str, wants_more: bool) -> Response:
-        """Handles a worker's poll. The worker only gets new grants if ``wants_more`` is true.
+        """Handles a worker's poll. The worker only gets a new shard or the leadership if ``wants_more`` is true.
 
         Shards are assigned round-robin to the workers in their order of arrival, and the leadership to the first one.
         """

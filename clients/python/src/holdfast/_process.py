@@ -29,8 +29,8 @@ after_fork(_batchers.clear)
 class _BatchedPoll:
     """One worker's entry in a batch request.
 
-    Each worker submits its own polls, so that the polls of other workers cannot keep a finished or blocked worker alive
-    in the sidecar.
+    A batch contains only the workers that have submitted a poll themselves, so the sidecar still notices when one of
+    them has finished or is blocked.
     """
 
     def __init__(self, sidecar: Sidecar, body: Json) -> None:

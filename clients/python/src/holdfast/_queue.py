@@ -6,7 +6,8 @@ its wait ends in a queue, it makes one final attempt. ``KeyCall`` performs these
 client's ``QueuedCall``, and clients/conformance/README.md has the rules and their tests.
 
 This module uses no mutex, because under gevent or in a signal handler the same thread may already hold it. Instead each
-call changes only its own entries, idempotently. A race can only admit a few more calls, which the sidecar then refuses.
+call changes only its own entries, idempotently. A race can only let a few extra calls through, which the sidecar then
+refuses.
 """
 
 import asyncio
@@ -27,14 +28,15 @@ from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 _MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
 _RESERVED_POD_KEYS = 100  # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
 _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
-# The part of the shared permits kept for multi-key calls, so that they seldom wait for a key that they do not need.
+# The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
+# for some other key.
 _MULTI_KEY_ONLY_PERMITS = 64
-_MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, no further regular call is admitted.
+_MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, new calls without priority must wait.
 _random = random.SystemRandom()
 
 
 class FailedOutcome(NamedTuple):
-    """The refusal or failure of a call, which later calls in its queue may share."""
+    """The refusal or failure of a call. Later calls in its queue may reuse it instead of sending a request."""
 
     detail: str
     response: Response
@@ -65,7 +67,8 @@ class Waiter:
                 self._sidecar.require_open()
                 if now() >= deadline:
                     return False
-                # Poll now and then, because a signal handler may raise in the call that should wake this one.
+                # Wake up periodically, because the call that should wake this one may be aborted by an exception from a
+                # signal handler.
                 await sleep_or_wake(min(deadline - now(), REQUEST_TIMEOUT), self._event)
             return True
         finally:
@@ -148,7 +151,8 @@ class CallLimiter:
         self._admitted_or_waiting_keys[waiter] = waiter.key_count
         if self._priority_waiters or self._regular_waiters or not self._can_admit(waiter, has_priority=has_priority):
             if not has_priority and not self._has_room(waiter, has_priority=False) and self._all_calls_fit():
-                # A regular call may use the reserved keys too, if all calls still fit the limit after a short delay.
+                # The call needs some of the keys that are set aside for priority calls. Let it use them if, after a
+                # short delay, the keys of all running and waiting calls still fit into the pod's limit.
                 await waiter.wait(lambda: False, now() + RETRY_DELAY)
                 has_priority = self._all_calls_fit()
             waiting = self._priority_waiters if has_priority else self._regular_waiters
@@ -175,7 +179,7 @@ class CallLimiter:
         self._stop_waiting(waiter)
 
     def retry_delay(self) -> float:
-        """Returns a random backoff in seconds, which grows by a millisecond with each admitted call.
+        """Returns a random backoff in seconds, which grows by a millisecond with each call that holds or requests keys.
 
         So all calls together retry about a thousand times a second at most.
         """

@@ -36,8 +36,9 @@ def call_socket(call: Callable[..., T], *args: object) -> T:
     try:
         return call(*args)
     except (OSError, UnicodeError) as error:  # An invalid host name causes a UnicodeError.
-        # An error from a signal handler has the handler's frame in its traceback. But so does an error from a socket
-        # method that is written in Python, as gevent's are, so for those the error itself is inspected too.
+        # Re-raise an error that comes from a signal handler. Such an error has a Python frame in its traceback, unlike
+        # one from a built-in socket method. gevent's socket methods are written in Python, so for those the error
+        # itself must be inspected too.
         has_frames = getattr(error.__traceback__, "tb_next", None)
         if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_socket_error(error)):
             raise
@@ -143,7 +144,8 @@ class ThreadRuntime:
             if not self._timer_lock.locked():
                 self.start(self._run_timer)
         except BaseException:
-            # Otherwise a later timer would start renewing a key that is not in use.
+            # Unschedule the job. Otherwise a later timer thread would run it, and start renewing a key that is not in
+            # use.
             self._scheduled_jobs.pop(job, None)
             raise
         return lambda: self._scheduled_jobs.pop(job, None)

@@ -32,15 +32,17 @@ class ShardRunner:
         self._running_terms: dict[int, Term] = {}
         # The backoff and the time of the last failure, by shard number.
         self._last_failure_by_shard: dict[int, tuple[float, float]] = {}
-        # The start time of each shard's current round. It is in the future during the delay before the round. A term's
-        # last round counts until the release, which waits for any threads that the round left running.
+        # When each shard's current round (one call of its work function) started. The time is in the future during the
+        # delay before a round. The entry of a term's last round stays until the shard is released, because the release
+        # waits for any threads that the round left running.
         self._round_start_by_shard: dict[int, float] = {}
         self._round_monitor = LongRoundMonitor(worker.lock)
         self._shard_count = 0
         self._accepts_shards = True
 
     async def run(self) -> NoReturn:
-        # Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
+        # Check the lock's mode first. If it were a Leader lock, a poll with a worker ID could make this worker its
+        # leader.
         await self._sidecar.read_lock_state(self._lock, "Shards")
         worker = self._worker
         try:

@@ -30,7 +30,7 @@ class ThreadCall(NamedTuple):
 
     contexts: list[Context]  # The contextvars contexts in which the call runs. Empty for run_in_executor.
     futures: list[Future]  # The asyncio futures that will receive the call's result.
-    # Whether the thread belongs to a pool, but the future of its call could not be found.
+    # Whether the thread belongs to a pool, but the future of its call could not be found, so its owner is unknown.
     is_unreadable: bool
 
 
@@ -61,8 +61,8 @@ def _read_without_gc(new_objects: int, read: Callable[..., Any], *args: object) 
     threshold = gc.get_threshold()[0]
     if sys.version_info >= (3, 12) or not gc.isenabled() or not threshold:
         return read(*args)
-    # Get the allocation count through an iterator. Python can switch threads after a call, but not after an iterator
-    # step, so the count is still accurate when the read starts.
+    # Read gc.get_count through an iterator instead of calling it. Python can switch threads after a call, but not after
+    # an iterator step, so no other thread can allocate objects between this check and the read.
     for count, _, _ in itertools.islice(iter(gc.get_count, None), 3):
         if count + 1 + new_objects < threshold:
             return read(*args)

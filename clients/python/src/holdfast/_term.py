@@ -16,8 +16,9 @@ from ._validity import Validity
 RENEWALS_PER_LEASE = 3
 POLLS_PER_LEASE = 10  # The fallback for older sidecars, whose responses have no pollAfterMs.
 _HANDING_OVER_REASON = "this pod is handing over"
-# How many seconds a thread of unknown ownership may run before renewals stop. A cancellation needs several event loop
-# iterations to reach the await of a thread, and only then can the thread be attributed to the work.
+# How many seconds renewals continue after the work has ended, while a thread is running that may or may not belong to
+# the work. The delay lets a cancellation reach the thread's await, which takes several event loop iterations. Only then
+# can the thread be attributed to the work.
 _CANCELLATION_GRACE_PERIOD = 0.1
 # How many seconds work may keep running after its validity has expired before a warning is logged. After a process
 # pause, the lease has already expired when the work first has a chance to notice.
@@ -61,8 +62,9 @@ class Term:
     def refresh_interval(self, requests_per_lease: int, poll_after: float = 0) -> float:
         """Returns the seconds until the next renewal or poll.
 
-        That is ``poll_after``, or the lease duration divided by ``requests_per_lease`` if it is 0. The delay is capped
-        at half of the remaining work time, because a slow response has already used up part of its validity.
+        That is ``poll_after``, or the lease duration divided by ``requests_per_lease`` if it is 0. The delay is at most
+        half of the time until the work must stop, because a slow response has already used up part of the validity that
+        it grants.
         """
         usual, left = poll_after or self.validity.max_validity / requests_per_lease, self.validity.work_time_left()
         return max(min(usual, left / 2) if left > 0 else usual, 0.01)
@@ -157,7 +159,8 @@ class Term:
         if self.is_released:
             self._callbacks.start_pending()
         elif not isinstance(self._sidecar.runtime, AsyncioRuntime):
-            # A key's watchdog normally starts with its first renewal, but Client.close() can stop the work before that.
+            # Start the watchdog, which runs the callbacks, now. For a key it would otherwise start only with the first
+            # renewal, but Client.close() can stop the work before that.
             self.start_watchdog()
 
     def start_watchdog(self) -> None:
@@ -267,8 +270,8 @@ class Term:
     def _wait_for_threads(self, is_interrupted: bool) -> Iterator[bool]:
         """Yields True for as long as another thread may still be running part of the work.
 
-        For a thread that is known to belong to the work, the lease keeps being renewed. For a thread of unknown
-        ownership, renewals stop, and the wait ends when the remaining validity expires.
+        For a thread that is known to belong to the work, the lease keeps being renewed. For a thread that only might
+        belong to it, renewals stop, and the wait ends when the remaining validity expires.
         """
         self.stop()  # From now on, Lease.to_thread starts no new calls.
         work_seen_at, warn_at = now(), now() + REQUEST_TIMEOUT

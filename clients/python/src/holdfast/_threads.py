@@ -1,7 +1,6 @@
 """Finds threads that are still running part of a term's work, so that the lock is not released while they run.
 
-A "step" is a blocking call that async work runs in a thread. Cancelling the ``await`` of a step does not stop its
-thread.
+Async work runs its blocking calls in threads. Cancelling the ``await`` of such a call does not stop its thread.
 """
 
 import contextlib
@@ -16,11 +15,12 @@ from . import _heap, _stacks
 from ._clock import now
 from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, is_abandoned
 
-# The trackers of the lock blocks that enclose the current code. Tasks inherit this variable, and most APIs that run a
-# call in a thread copy it.
+# The WorkThreadTracker of each ``with`` block that holds a lock and encloses the current code. Tasks inherit this
+# variable, and most APIs that run a call in a thread copy it.
 _enclosing_trackers: ContextVar[tuple["WorkThreadTracker", ...]] = ContextVar("holdfast_threads", default=())
 
-# When each cancelled run_in_executor call was first seen. Such a call cannot belong to a block that was entered later.
+# When each cancelled run_in_executor call was first seen. Such a call cannot belong to work that started after that
+# time.
 _cancellation_seen_at: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
 
 
@@ -40,7 +40,7 @@ class WorkThreadTracker:
         self.blocking_call_threads: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
         self._validity_reader_threads: set[int] = set()
         self._entered_at: float | None = None
-        # The futures of the calls that were running at the first search.
+        # The futures of the thread pool calls that were running when find_leftover_work first inspected the threads.
         self._futures_at_first_search: set[Future] | None = None
         self._last_result = LeftoverWork.POSSIBLE
         self._next_search_at = 0.0
@@ -76,7 +76,7 @@ class WorkThreadTracker:
         except GcImminentError:
             return self._last_result
         self._validity_reader_threads.intersection_update(calls)
-        # Calls that start later come from tasks that outlive the work, so they are not its steps.
+        # Calls that start later come from tasks that outlive the work, so they do not count as part of it.
         if self._futures_at_first_search is None:
             self._futures_at_first_search = {future for call in calls.values() for future in call.futures}
         found = [self._classify_call(call, self._futures_at_first_search) for call in calls.values()]
@@ -100,8 +100,8 @@ class WorkThreadTracker:
         if self._entered_at is None:
             return LeftoverWork.NONE
         if self._owns_any_context(call.contexts):
-            # The call only counts as a step if nothing awaits it any more. A task that still awaits it may be a
-            # long-lived background task that the work happened to start.
+            # The call only counts as part of the work if nothing awaits it any more. A task that still awaits it may be
+            # a long-lived background task that the work happened to start.
             belongs_to_work = any(future in initial_futures and is_abandoned(future) for future in call.futures)
             return LeftoverWork.CONFIRMED if belongs_to_work else LeftoverWork.POSSIBLE
         if call.contexts:

@@ -20,7 +20,10 @@ class Validity:
 
     @property
     def max_validity(self) -> float:
-        """The longest validity granted so far, as an estimate of the lease duration. The first one may be too short."""
+        """The longest validity granted so far, as an estimate of the lease duration.
+
+        The first grant alone is too short if the lease was close to expiry at that time.
+        """
         return self._shared_memory[_MAX_VALIDITY_INDEX]
 
     @property
@@ -53,8 +56,8 @@ class Validity:
     def schedule_next_check(self) -> float:
         """Returns the delay after which the caller should call this again.
 
-        Once the remaining work time is half of the lease or less, renewals are overdue. The delays are then short, so
-        that late calls reveal whether this process is stalled.
+        Renewals count as overdue once the work must stop within half a lease duration. The delays are then short,
+        because a call that comes late shows that this process is stalled.
         """
         left = self.work_time_left()
         if left > self.max_validity / 2:
