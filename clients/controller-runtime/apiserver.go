@@ -59,9 +59,11 @@ type apiServerMonitor struct {
 
 	initialOutageTimeout, maxInformerBackoff time.Duration
 
-	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitDisqualifyingOutage runs at a time.
+	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitDisqualifyingOutage
+	// runs at a time.
 	outageTimeout time.Duration // how long a leader tolerates an unusable API server
-	// resignedWithStandbyUnknown is set when this pod resigns although the sidecar cannot report whether a standby waits.
+	// resignedWithStandbyUnknown is set when this pod resigns although the sidecar cannot report whether a standby
+	// waits.
 	resignedWithStandbyUnknown bool
 	// reelectionWindowEnd is the end of the window in which this pod may lead again without a usable API server.
 	reelectionWindowEnd time.Time
@@ -192,8 +194,8 @@ func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
 	}
 }
 
-// awaitDisqualifyingOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or until ctx is
-// cancelled. The channel leading is closed once this pod is the leader.
+// awaitDisqualifyingOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or
+// until ctx is cancelled. The channel leading is closed once this pod is the leader.
 func (a *apiServerMonitor) awaitDisqualifyingOutage(ctx context.Context, leading <-chan struct{}) {
 	// When an outage that affects all pods ends, a standby may notice before the leader does. To avoid a needless
 	// hand-over, resign only if a probe still fails after a standby was seen.

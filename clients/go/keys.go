@@ -111,7 +111,7 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 // With an older sidecar, it may take a third of the lease duration to return ErrHeld. Passing the [Wait] option makes
 // it return [ErrRefused].
 func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
-	return c.WithKey(ctx, lock, key, work, append(slices.Clip(options), func(r *keyRequest) { r.isTry = true })...)
+	return c.WithKey(ctx, lock, key, work, append(slices.Clip(options), func(r *keyRequest) { r.isTryWithKey = true })...)
 }
 
 // WithKeys is like [Client.WithKey], but acquires 1 to 16 keys, either all of them or none. The work gets a lease for
@@ -158,7 +158,7 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > maxKeepFor || k.Keys != nil) {
 		return fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor)
 	}
-	if k.isTry && k.maxWait > 0 {
+	if k.isTryWithKey && k.maxWait > 0 {
 		return fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused)
 	}
 	k.name = lock + "/" + strings.Join(names, ",")
@@ -167,7 +167,7 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 		k.holdsOtherKey = outer.validFor() > 0
 	}
 	acquire := c.acquireWithRetries
-	if k.isTry {
+	if k.isTryWithKey {
 		acquire = c.tryAcquire
 	}
 	limiter := limiterFor(c.url)
@@ -222,14 +222,14 @@ type keyRequest struct {
 	WaitFor   string   `json:"waitFor,omitempty"`
 	RequestID string   `json:"requestId"`
 
-	path, name    string
-	keepFor       *time.Duration
-	maxWait       time.Duration
-	startedAt     time.Duration // a reading of clock.Now
-	isTry         bool          // The call is TryWithKey, for which tryAcquire sets Wait and WaitFor.
-	isOnce        bool          // The call is Once, which refuses a lock with several holders.
-	holdsOtherKey bool          // The call comes from work that holds another key.
-	isNonWaiting  bool          // The request is a probe or a final attempt: it does not wait, and is not repeated after a refusal.
+	path, name          string
+	keepFor             *time.Duration
+	maxWait             time.Duration
+	startedAt           time.Duration // a reading of clock.Now
+	isTryWithKey        bool          // The call is TryWithKey, for which tryAcquire sets Wait and WaitFor.
+	isOnce              bool          // The call is Once, which refuses a lock with several holders.
+	holdsOtherKey       bool          // The call comes from work that holds another key.
+	isNonWaitingRequest bool          // The request is a probe or a final attempt: it does not wait, and is not repeated after a refusal.
 }
 
 // keyCount returns how many keys the call counts toward the pod's limit. It is capped, so that a call with too many keys
@@ -240,7 +240,7 @@ func (k keyRequest) keyCount() int {
 
 // watchesHolder reports whether the call has no Wait, and so waits only until the key's holder renews or releases it.
 func (k keyRequest) watchesHolder() bool {
-	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaiting
+	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaitingRequest
 }
 
 // retryDeadline returns the reading of clock.Now at which the call stops retrying and fails with ErrUnavailable.
@@ -289,7 +289,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 	for ctx.Err() == nil {
 		var r response
 		var err error
-		if isResponseMissing && k.isTry {
+		if isResponseMissing && k.isTryWithKey {
 			r, err = c.sendWithLivenessChecks(ctx, 0, k)
 		} else if isResponseMissing {
 			r, err = c.recoverLease(ctx, k)
@@ -297,8 +297,8 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			left := min(max(k.maxWait-(clock.Now()-k.startedAt), 0), maxRequestWait)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
-			case k.isTry:
-			case k.isNonWaiting:
+			case k.isTryWithKey:
+			case k.isNonWaitingRequest:
 				k.Wait, left = "0ms", 0
 			case k.watchesHolder():
 				k.WaitFor = "vanished"
@@ -309,7 +309,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 		}
 		// After a lost response, a refusal normally leads to a new request. For TryWithKey it is final, because a new
 		// request could get the key when its holder releases it, which TryWithKey must never do.
-		isRefusalFinal := (!isResponseMissing || (k.isTry && !r.isDuplicateRequest())) && (k.isNonWaiting || clock.Now()-k.startedAt >= k.maxWait)
+		isRefusalFinal := (!isResponseMissing || (k.isTryWithKey && !r.isDuplicateRequest())) && (k.isNonWaitingRequest || clock.Now()-k.startedAt >= k.maxWait)
 		isResponseMissing = r.status == 0
 		switch {
 		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.retryDeadline()):

@@ -62,9 +62,9 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		if report := supervision.FromContext(ctx); report != nil && report.LastStartFailed.Load() {
 			body["standDown"] = "10s"
 		}
-		w.client.release(t, w.resignRequest(body))
+		w.client.release(t, w.newResignRequest(body))
 	}()
-	if !w.admitTerm(0, t) {
+	if !w.tryStartTerm(0, t) {
 		return false, nil
 	}
 	polling, stop := context.WithCancel(context.WithoutCancel(ctx))

@@ -62,8 +62,8 @@ type term struct {
 	timerDueAt time.Duration
 	// accumulatedStall is the total time by which expiryTimer has fired late since renewals became overdue.
 	accumulatedStall time.Duration
-	// overrunTimer logs a warning if the work is still running after the validity has expired.
-	overrunTimer *time.Timer
+	// overrunWarningTimer logs a warning if the work is still running after the validity has expired.
+	overrunWarningTimer *time.Timer
 	// lossErr is the reason why the work must stop, or nil while the lease is held.
 	lossErr    error
 	isReleased bool
@@ -122,7 +122,7 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 func (t *term) scheduleExpiryCheckLocked() {
 	left := t.workTimeLeftLocked()
 	delay := left - t.maxValidity/2
-	if t.accumulatedStall = t.stallTimeLocked(); delay > 0 {
+	if t.accumulatedStall = t.totalStallLocked(); delay > 0 {
 		t.accumulatedStall = 0
 	} else {
 		delay = min(left, t.maxValidity/20)
@@ -131,8 +131,8 @@ func (t *term) scheduleExpiryCheckLocked() {
 	t.expiryTimer.Reset(delay)
 }
 
-// stallTimeLocked returns how long this process has been stalled since renewals became overdue.
-func (t *term) stallTimeLocked() time.Duration {
+// totalStallLocked returns how long this process has been stalled since renewals became overdue.
+func (t *term) totalStallLocked() time.Duration {
 	return t.accumulatedStall + max(0, clock.Now()-t.timerDueAt)
 }
 
@@ -157,7 +157,7 @@ func (t *term) markLostLocked(reason error) {
 // The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
 func (t *term) scheduleOverrunWarningLocked() {
 	left := t.deadline - clock.Now()
-	t.overrunTimer = time.AfterFunc(cmp.Or(max(left, 0), overrunGracePeriod), func() {
+	t.overrunWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), overrunGracePeriod), func() {
 		t.mu.Lock()
 		isReleased := t.isReleased
 		if !isReleased && left > 0 {
@@ -182,7 +182,7 @@ func (t *term) checkLocked() error {
 	if t.lossErr != nil || t.workTimeLeftLocked() > 0 {
 		return t.lossErr
 	}
-	if stall := t.stallTimeLocked(); stall > t.maxValidity/4 {
+	if stall := t.totalStallLocked(); stall > t.maxValidity/4 {
 		t.markLostLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
 	} else {
 		t.markLostLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))
@@ -276,8 +276,8 @@ func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	t.mu.Lock()
 	t.lossErr, t.deadline, t.isReleased = cmp.Or(t.lossErr, errReleased), 0, true
 	t.expiryTimer.Stop()
-	if t.overrunTimer != nil {
-		t.overrunTimer.Stop()
+	if t.overrunWarningTimer != nil {
+		t.overrunWarningTimer.Stop()
 	}
 	t.mu.Unlock()
 	t.cancel(errReleased)

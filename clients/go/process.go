@@ -22,11 +22,11 @@ type pollBatcher struct {
 	path   string
 
 	// These fields are guarded by the mutex of batchers.
-	workersByLock         map[string]*worker // by lock name
-	closeStream           context.CancelFunc // closes the shared event stream; nil until a second worker joins
-	isBatchingUnsupported bool               // set if the sidecar is too old for batched polls
-	pending               []*batchedPoll
-	isSending             bool
+	workersByLock              map[string]*worker // by lock name
+	closeStream                context.CancelFunc // closes the shared event stream; nil until a second worker joins
+	isBatchingUnsupported      bool               // set if the sidecar is too old for batched polls
+	pending                    []*batchedPoll
+	isBatchScheduledOrInFlight bool
 }
 
 // batchers holds the pollBatcher of each sidecar URL.
@@ -130,8 +130,8 @@ func (p *pollBatcher) poll(ctx context.Context, w *worker, running []*term) (*re
 func (p *pollBatcher) enqueueLocked(poll *batchedPoll) {
 	poll.done = make(chan struct{})
 	p.pending = append(p.pending, poll)
-	if !p.isSending {
-		p.isSending = true
+	if !p.isBatchScheduledOrInFlight {
+		p.isBatchScheduledOrInFlight = true
 		go p.sendLoop()
 	}
 }
@@ -150,7 +150,7 @@ func (p *pollBatcher) sendLoop() {
 		}
 		batchers.Lock()
 		hasMore = len(p.pending) > 0
-		p.isSending = hasMore
+		p.isBatchScheduledOrInFlight = hasMore
 		batchers.Unlock()
 	}
 }

@@ -17,14 +17,14 @@ import (
 
 // The limits of the callLimiter. The clients of all languages use the same values.
 const (
-	maxPodKeys              = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
-	reservedPodKeys         = 100  // the part of maxPodKeys that is kept for TryWithKey and for callers that hold another key
-	maxCallsPerKey          = 4
-	maxMultiKeyCallsPerKey  = 32
-	maxSharedPermits        = 256 // the pool of extra permits from which all key queues grow
-	multiKeyOnlyPermits     = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
-	maxCallsInFlight        = 64  // also the limit on concurrent probes, which are requests that do not wait
-	maxPendingCancellations = 4   // With this many cancellations in flight, new calls without priority must wait.
+	maxPodKeys                       = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
+	priorityOnlyPodKeys              = 100  // the part of maxPodKeys that is kept for TryWithKey and for callers that hold another key
+	maxConcurrentCallsPerKey         = 4
+	maxConcurrentMultiKeyCallsPerKey = 32
+	maxSharedPermits                 = 256 // the pool of extra permits from which all key queues grow
+	multiKeyOnlyPermits              = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
+	maxCallsInFlightWithoutProbe     = 64  // also the limit on concurrent probes, which are requests that do not wait
+	maxPendingCancellations          = 4   // With this many cancellations in flight, new calls without priority must wait.
 )
 
 const forever = time.Duration(math.MaxInt64)
@@ -42,11 +42,11 @@ type callLimiter struct {
 
 	mu                              sync.Mutex
 	queues                          map[queueID]*keyQueue
-	admittedKeys                    int       // keys that are held, or requested from the sidecar
-	admittedOrWaitingKeys           int       // admittedKeys, plus the keys of the calls that wait in reserveKeys
-	pendingCancellations            int       // cancelled requests that the sidecar has not ended yet
+	keysInUse                       int       // keys that are held, or requested from the sidecar
+	keysInUseOrWaiting              int       // keysInUse, plus the keys of the calls that wait in reserveKeys
+	pendingCancellationCount        int       // cancelled requests that the sidecar has not ended yet
 	sharedPermitsInUse              int       // permits that the queues have taken from the shared pool
-	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use the reserved keys.
+	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use priorityOnlyPodKeys.
 }
 
 var limitersByURL sync.Map // from a sidecar's URL to its *callLimiter
@@ -76,13 +76,13 @@ const (
 func (kind queueKind) permits() (initial, limit int) {
 	switch kind {
 	case kindMultiKey:
-		return 1, maxMultiKeyCallsPerKey
+		return 1, maxConcurrentMultiKeyCallsPerKey
 	case kindFinalAttempt:
-		return maxCallsPerKey, maxCallsPerKey
+		return maxConcurrentCallsPerKey, maxConcurrentCallsPerKey
 	case kindProbe:
-		return maxCallsInFlight, maxCallsInFlight
+		return maxCallsInFlightWithoutProbe, maxCallsInFlightWithoutProbe
 	default:
-		return 1, maxCallsPerKey
+		return 1, maxConcurrentCallsPerKey
 	}
 }
 
@@ -129,7 +129,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 		o.completedAt = clock.Now()
 		return o
 	}
-	if k.isTry {
+	if k.isTryWithKey {
 		return call()
 	}
 	// Join the final-attempt queue now, although the call may never need it. A queue is deleted when its last call
@@ -151,7 +151,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	if refusal, _ := c.lastOutcomes(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
 		return refusal
 	}
-	k.isNonWaiting = true
+	k.isNonWaitingRequest = true
 	return c.recordOutcome(ctx, finalQueue, call())
 }
 
@@ -162,7 +162,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 // Waiting requests are not limited here, because they cost the sidecar almost nothing.
 func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
 	defer c.callsInFlight.Add(-1)
-	if c.callsInFlight.Add(1) <= maxCallsInFlight || k.isTry || k.holdsOtherKey {
+	if c.callsInFlight.Add(1) <= maxCallsInFlightWithoutProbe || k.isTryWithKey || k.holdsOtherKey {
 		return send(ctx, k)
 	}
 	q := c.join(queueID{kind: kindProbe})
@@ -171,10 +171,10 @@ func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acqu
 		return nil, response{}, overloadError(ctx)
 	}
 	probe := k
-	probe.isNonWaiting = true
+	probe.isNonWaitingRequest = true
 	t, r, err := send(ctx, probe)
 	q.releasePermit()
-	if r.status != http.StatusConflict || k.isNonWaiting {
+	if r.status != http.StatusConflict || k.isNonWaitingRequest {
 		return t, r, err
 	}
 	return send(ctx, k)
@@ -247,7 +247,8 @@ func (c *callLimiter) lastOutcomes(q *keyQueue) (refusal, failure callOutcome) {
 	return q.lastRefusal, q.lastFailure
 }
 
-// trackGrants records the time of a successful call in the queue, and returns the outcome with at and keyGrantedDuringWait set.
+// trackGrants records the time of a successful call in the queue, and returns the outcome with completedAt and
+// keyGrantedDuringWait set.
 func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -324,20 +325,20 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	r, waiting := keyReservation{k.keyCount(), make(chan struct{}, 1)}, &c.regularWaiters
 	r.pending <- struct{}{}
 	c.mu.Lock()
-	c.admittedOrWaitingKeys += r.keys
-	if k.isTry || k.holdsOtherKey {
+	c.keysInUseOrWaiting += r.keys
+	if k.isTryWithKey || k.holdsOtherKey {
 		waiting = &c.priorityWaiters
-	} else if c.admittedKeys+r.keys > maxPodKeys-reservedPodKeys && c.admittedOrWaitingKeys <= maxPodKeys {
+	} else if c.keysInUse+r.keys > maxPodKeys-priorityOnlyPodKeys && c.keysInUseOrWaiting <= maxPodKeys {
 		// The call needs some of the keys that are set aside for priority calls. Let it use them if, after a short
 		// delay, the keys of all running and waiting calls still fit into the pod's limit.
 		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
-		if c.mu.Lock(); c.admittedOrWaitingKeys <= maxPodKeys {
+		if c.mu.Lock(); c.keysInUseOrWaiting <= maxPodKeys {
 			waiting = &c.priorityWaiters
 		}
 	}
 	element := waiting.PushBack(r)
-	c.admitWaitersLocked()
+	c.grantWaitingReservationsLocked()
 	c.mu.Unlock()
 	if sendBefore(ctx, r.pending, k.retryDeadline()) {
 		return nil
@@ -345,27 +346,27 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(r.pending) == 0 {
-		return nil // The call was admitted just as its wait ended.
+		return nil // The reservation was granted just as its wait ended.
 	}
 	waiting.Remove(element)
-	c.admittedOrWaitingKeys -= r.keys
-	c.admitWaitersLocked()
+	c.keysInUseOrWaiting -= r.keys
+	c.grantWaitingReservationsLocked()
 	return overloadError(ctx)
 }
 
-func (c *callLimiter) admitWaitersLocked() {
-	for c.admitFirstLocked(&c.priorityWaiters, maxPodKeys) {
+func (c *callLimiter) grantWaitingReservationsLocked() {
+	for c.grantFirstReservationLocked(&c.priorityWaiters, maxPodKeys) {
 	}
-	for c.priorityWaiters.Len() == 0 && c.pendingCancellations < maxPendingCancellations && c.admitFirstLocked(&c.regularWaiters, maxPodKeys-reservedPodKeys) {
+	for c.priorityWaiters.Len() == 0 && c.pendingCancellationCount < maxPendingCancellations && c.grantFirstReservationLocked(&c.regularWaiters, maxPodKeys-priorityOnlyPodKeys) {
 	}
 }
 
-func (c *callLimiter) admitFirstLocked(waiting *list.List, limit int) bool {
-	if waiting.Len() == 0 || c.admittedKeys+waiting.Front().Value.(keyReservation).keys > limit {
+func (c *callLimiter) grantFirstReservationLocked(waiting *list.List, limit int) bool {
+	if waiting.Len() == 0 || c.keysInUse+waiting.Front().Value.(keyReservation).keys > limit {
 		return false
 	}
 	r := waiting.Remove(waiting.Front()).(keyReservation)
-	c.admittedKeys += r.keys
+	c.keysInUse += r.keys
 	<-r.pending
 	return true
 }
@@ -384,22 +385,22 @@ func (c *callLimiter) freeKeys(keys int) {
 	c.adjustCounts(-keys, 0)
 }
 
-// adjustCounts adds to the numbers of admitted keys and of pending cancellations, and admits the waiters that now fit.
-func (c *callLimiter) adjustCounts(keys, pendingCancellations int) {
+// adjustCounts adds to keysInUse and pendingCancellationCount, and grants the waiting reservations that now fit.
+func (c *callLimiter) adjustCounts(keys, pendingCancellationCount int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.admittedKeys += keys
-	c.admittedOrWaitingKeys += keys
-	c.pendingCancellations += pendingCancellations
-	c.admitWaitersLocked()
+	c.keysInUse += keys
+	c.keysInUseOrWaiting += keys
+	c.pendingCancellationCount += pendingCancellationCount
+	c.grantWaitingReservationsLocked()
 }
 
-// retryDelay returns a random backoff that grows by a millisecond with each admitted key, so that all calls together
-// retry about a thousand times a second at most.
+// retryDelay returns a random backoff that grows by a millisecond with each key that is held or requested, so that all
+// calls together retry about a thousand times a second at most.
 func (c *callLimiter) retryDelay() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delay := max(retryDelay, time.Duration(c.admittedKeys)*time.Millisecond)
+	delay := max(retryDelay, time.Duration(c.keysInUse)*time.Millisecond)
 	return delay/2 + rand.N(delay)
 }
 

@@ -79,7 +79,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 			sleep(ctx, runner.pollInterval(), runner.stateChanged)
 		}
 	}
-	runner.drain(ctx)
+	runner.finishWorkAndResign(ctx)
 	return context.Cause(ctx)
 }
 
@@ -163,12 +163,12 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}
 		s.lastTaskByShard[number] = task
-		mayStart := s.admitTerm(number, t)
+		mayStart := s.tryStartTerm(number, t)
 		go func() {
 			if mayStart {
 				s.runRounds(task)
 			}
-			s.client.release(t, s.resignRequest(map[string]any{"shard": number, "fencingToken": t.token}))
+			s.client.release(t, s.newResignRequest(map[string]any{"shard": number, "fencingToken": t.token}))
 			task.isDone.Store(true)
 			s.stateChanged.wake()
 		}()
@@ -198,9 +198,10 @@ func (s *shardRunner) runRounds(task *shardTask) {
 	t.logStopReason(nil)
 }
 
-// drain keeps renewing the shards until their work has returned, and then resigns from the lock. Resigning earlier
-// would stop the renewals. Because cancelledCtx is cancelled, shards granted meanwhile are released without any work.
-func (s *shardRunner) drain(cancelledCtx context.Context) {
+// finishWorkAndResign keeps renewing the shards until their work has returned, and then resigns from the lock.
+// Resigning earlier would stop the renewals. Because cancelledCtx is cancelled, shards granted meanwhile are released
+// without any work.
+func (s *shardRunner) finishWorkAndResign(cancelledCtx context.Context) {
 	send := func(r request) {
 		if r, err := s.client.sendWithTimeout(context.Background(), time.Second, r); err == nil {
 			s.applyResponse(cancelledCtx, r)
@@ -209,7 +210,7 @@ func (s *shardRunner) drain(cancelledCtx context.Context) {
 	for ; len(s.runningTasks()) > 0; sleep(context.Background(), retryDelay, s.stateChanged) {
 		send(s.newRequest("?more=false", s.runningTerms()...))
 	}
-	send(s.resignRequest(map[string]any{}))
+	send(s.newResignRequest(map[string]any{}))
 	for len(s.runningTasks()) > 0 {
 		<-s.stateChanged
 	}

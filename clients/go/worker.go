@@ -28,9 +28,10 @@ type localLockState struct {
 // localLockStates maps the URL of a lock to its *localLockState.
 var localLockStates sync.Map
 
-// admitTerm records the term's fencing token, and reports whether work may start under it. Each token is admitted only
-// once: the resign request for a used token may still be in flight, and would release the lock while new work runs.
-func (c *localLockState) admitTerm(slot int, t *term) bool {
+// tryStartTerm records the term's fencing token, and reports whether work may start under it. Each token is accepted
+// only once, because the resign request for a used token may still be in flight, and would release the lock while new
+// work runs.
+func (c *localLockState) tryStartTerm(slot int, t *term) bool {
 	isNew := c.lastTokenByShard[slot] != t.token
 	c.lastTokenByShard[slot] = t.token
 	return isNew && t.check() == nil && t.ctx.Err() == nil
@@ -110,7 +111,7 @@ func (w *worker) newRequest(suffix string, running ...*term) request {
 	return request{method: http.MethodGet, path: lockPath(w.lock) + suffix, header: header}
 }
 
-func (w *worker) resignRequest(body map[string]any) request {
+func (w *worker) newResignRequest(body map[string]any) request {
 	r := w.newRequest("/resign")
 	r.method, r.body = http.MethodPost, body
 	return r

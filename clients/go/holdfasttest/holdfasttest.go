@@ -20,17 +20,17 @@ import (
 // the first call implies. Only locks of mode Shards must be declared. Running work notices Hold, Revoke and HandOver a
 // few milliseconds after the call.
 type Locks struct {
-	mu            sync.Mutex
-	pods          []*httptest.Server
-	locks         map[string]*lockState
-	endedRequests map[string]bool // IDs of requests that may no longer acquire or renew a key
+	mu              sync.Mutex
+	pods            []*httptest.Server
+	locks           map[string]*lockState
+	endedRequestIDs map[string]bool // IDs of requests that may no longer acquire or renew a key
 }
 
 // New returns an empty set of in-memory locks. The caller must close it.
 func New() *Locks {
 	// Seed the fencing tokens from the clock, so that they exceed any that earlier test runs stored in a database.
 	lastToken.CompareAndSwap(0, time.Now().UnixMicro())
-	return &Locks{locks: map[string]*lockState{}, endedRequests: map[string]bool{}}
+	return &Locks{locks: map[string]*lockState{}, endedRequestIDs: map[string]bool{}}
 }
 
 var lastToken atomic.Int64
@@ -97,7 +97,7 @@ func (l *Locks) Revoke(name string, keys ...string) {
 		l.evict(revoked, keyname.Of(key))
 	}
 	if len(keys) == 0 {
-		clear(revoked.keptUntil)
+		clear(revoked.keepForEndByKey)
 		for part := range revoked.holders {
 			l.evict(revoked, part)
 		}
@@ -107,10 +107,10 @@ func (l *Locks) Revoke(name string, keys ...string) {
 // evict removes the holder and any keepFor reservation of one key, shard or leadership.
 func (l *Locks) evict(from *lockState, part string) {
 	if h := from.holders[part]; h != nil {
-		l.endedRequests[h.id] = true // Losing one key ends the whole multi-key lease.
+		l.endedRequestIDs[h.id] = true // Losing one key ends the whole multi-key lease.
 	}
 	delete(from.holders, part)
-	delete(from.keptUntil, part)
+	delete(from.keepForEndByKey, part)
 }
 
 // HandOver tells all holders of the lock to stop, as in a rollout. Others can acquire it once that work has returned.

@@ -37,9 +37,9 @@ type lockState struct {
 	mode     string
 	slotKeys []string           // the keys in holders that workers compete for: the shard numbers, or "" for a leader
 	holders  map[string]*holder // by Mutex key, or by an element of slotKeys
-	// keptUntil records, for keys released with keepFor, until when they cannot be acquired.
-	keptUntil map[string]time.Duration
-	workers   []worker // in the order of arrival
+	// keepForEndByKey records, for keys released with keepFor, until when they cannot be acquired.
+	keepForEndByKey map[string]time.Duration
+	workers         []worker // in the order of arrival
 }
 
 type worker struct {
@@ -80,7 +80,7 @@ func goneResponse() (int, jsonObject) {
 
 func (l *Locks) getOrCreateLock(name, mode string) *lockState {
 	if l.locks[name] == nil {
-		l.locks[name] = &lockState{mode: mode, slotKeys: []string{""}, holders: map[string]*holder{}, keptUntil: map[string]time.Duration{}}
+		l.locks[name] = &lockState{mode: mode, slotKeys: []string{""}, holders: map[string]*holder{}, keepForEndByKey: map[string]time.Duration{}}
 	}
 	return l.locks[name]
 }
@@ -159,11 +159,11 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 	if len(keys) < 1 || len(keys) > maxKeysPerRequest {
 		return errorResponse(http.StatusBadRequest, "the request names %d keys; allowed: 1 to %d", len(keys), maxKeysPerRequest)
 	}
-	for _, held := l.keysHeldBy(b.RequestID); len(held) == 0 && !l.endedRequests[b.RequestID]; _, held = l.keysHeldBy(b.RequestID) {
+	for _, held := l.keysHeldBy(b.RequestID); len(held) == 0 && !l.endedRequestIDs[b.RequestID]; _, held = l.keysHeldBy(b.RequestID) {
 		var other *holder
 		var kept time.Duration
 		for _, key := range keys {
-			other, kept = cmp.Or(other, wanted.holders[key]), max(kept, wanted.keptUntil[key]-clock.Now())
+			other, kept = cmp.Or(other, wanted.holders[key]), max(kept, wanted.keepForEndByKey[key]-clock.Now())
 		}
 		wait, _ := time.ParseDuration(b.Wait)
 		if b.WaitFor == "vanished" && other != nil && other.id != "" {
@@ -175,7 +175,7 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 				wanted.holders[key] = newHolder(b.RequestID, pod)
 			}
 		case clock.Now()-startedAt >= min(wait, maxAcquireWait) || ctx.Err() != nil:
-			l.endedRequests[b.RequestID] = true
+			l.endedRequestIDs[b.RequestID] = true
 			return http.StatusConflict, jsonObject{"detail": "another caller holds the key", "holder": nil, "keptForMs": kept.Milliseconds()}
 		default:
 			l.mu.Unlock()
@@ -184,7 +184,7 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 			l.removeExpiredHolders()
 		}
 	}
-	if l.endedRequests[b.RequestID] {
+	if l.endedRequestIDs[b.RequestID] {
 		return errorResponse(http.StatusConflict, "this request has ended")
 	}
 	status, grant := l.renew(b.RequestID)
@@ -205,7 +205,7 @@ func (l *Locks) keysHeldBy(id string) (heldLock *lockState, keys []string) {
 
 func (l *Locks) renew(id string) (int, jsonObject) {
 	heldLock, keys := l.keysHeldBy(id)
-	if len(keys) == 0 || l.endedRequests[id] {
+	if len(keys) == 0 || l.endedRequestIDs[id] {
 		return goneResponse()
 	}
 	var grant jsonObject
@@ -220,14 +220,14 @@ func (l *Locks) renew(id string) (int, jsonObject) {
 }
 
 func (l *Locks) release(id string, keepFor time.Duration) (int, jsonObject) {
-	l.endedRequests[id] = true
+	l.endedRequestIDs[id] = true
 	heldLock, keys := l.keysHeldBy(id)
 	if len(keys) == 0 {
 		return goneResponse()
 	}
 	for _, key := range keys {
 		delete(heldLock.holders, key)
-		heldLock.keptUntil[key] = clock.Now() + keepFor
+		heldLock.keepForEndByKey[key] = clock.Now() + keepFor
 	}
 	return http.StatusOK, jsonObject{}
 }

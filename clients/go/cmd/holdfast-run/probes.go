@@ -17,8 +17,8 @@ import (
 // probeMarkerSuffix is appended to the state file's path to name the directory that createProbeMarker creates.
 const probeMarkerSuffix = ".probed"
 
-// readStateWithRetry reads the supervisor's state file. It retries for half a second, because the first probe may run before
-// the supervisor has created the file.
+// readStateWithRetry reads the supervisor's state file. It retries for half a second, because the first probe may run
+// before the supervisor has created the file.
 func readStateWithRetry(o options) (*supervisorState, error) {
 	var s *supervisorState
 	var err error
@@ -34,8 +34,8 @@ func readStateWithRetry(o options) (*supervisorState, error) {
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }
 
-// createProbeMarker records that a probe reads the state file. That suppresses the warning of warnIfNoReadinessProbe, and
-// keeps removeOldJobStates from deleting the file.
+// createProbeMarker records that a probe reads the state file. That suppresses the warning of warnIfNoReadinessProbe,
+// and keeps removeOldJobStates from deleting the file.
 func createProbeMarker(o options) {
 	_ = os.Mkdir(o.statePath()+probeMarkerSuffix, 0o755)
 }

@@ -25,8 +25,8 @@ type program struct {
 	pid        int // of the main process; 0 after it has exited, because the PID may be reused
 	status     syscall.WaitStatus
 	stopSignal syscall.Signal
-	// stopSignalSentByPID holds the PIDs that have received the stop signal. Many programs skip their graceful shutdown if
-	// they get it a second time.
+	// stopSignalSentByPID holds the PIDs that have received the stop signal. Many programs skip their graceful shutdown
+	// if they get it a second time.
 	stopSignalSentByPID map[int]bool
 }
 

@@ -47,8 +47,8 @@ func (o options) statePath() string {
 	return statePath(os.Getenv("HOLDFAST_URL"), o.lock, o.key)
 }
 
-// worldWritableFileSuffix names a second, world-writable state file. A supervisor writes to it if the primary file belongs to
-// another user, because only the owner could replace that file.
+// worldWritableFileSuffix names a second, world-writable state file. A supervisor writes to it if the primary file
+// belongs to another user, because only the owner could replace that file.
 const worldWritableFileSuffix = ".shared"
 
 // readState reads the primary or the shared state file, whichever was written last.

@@ -26,8 +26,8 @@ const (
 // Object is an untyped JSON object, such as a Kubernetes manifest or a patch.
 type Object = map[string]any
 
-// PodsWithInjectLabel lists the pods that request sidecar injection with InjectLabel. The label selector narrows the list, and
-// may be empty.
+// PodsWithInjectLabel lists the pods that request sidecar injection with InjectLabel. The label selector narrows the
+// list, and may be empty.
 func (a API) PodsWithInjectLabel(scope Scope, selector string) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{labels: strings.TrimSuffix(InjectLabel+"=true,"+selector, ",")})
 }
@@ -100,8 +100,8 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 // A TargetImage is the image that an upgrade gives to a pod's sidecar.
 type TargetImage struct {
 	Name string
-	// CannotResumeLeases is whether the image is unable to resume saved leases. The running sidecar is then told to hand its
-	// leases over, because they would otherwise have no holder until they expire.
+	// CannotResumeLeases is whether the image is unable to resume saved leases. The running sidecar is then told to
+	// hand its leases over, because they would otherwise have no holder until they expire.
 	CannotResumeLeases bool
 }
 

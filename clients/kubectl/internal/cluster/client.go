@@ -92,8 +92,8 @@ func (a API) Interrupted() error {
 	return nil
 }
 
-// withCleanupGracePeriod returns a copy of the client whose requests outlive an interrupt by cleanupGracePeriod. It is for
-// requests that complete or undo a change.
+// withCleanupGracePeriod returns a copy of the client whose requests outlive an interrupt by cleanupGracePeriod. It is
+// for requests that complete or undo a change.
 func (a API) withCleanupGracePeriod() API {
 	a.interruptGracePeriod = cleanupGracePeriod
 	return a

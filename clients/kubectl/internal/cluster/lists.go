@@ -49,8 +49,9 @@ func (a API) AllPods(scope Scope) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{})
 }
 
-// PodsMissingInjectLabel lists the pods that name a lock in their annotation, but lack InjectLabel. Most pods of a cluster use
-// no lock, so it lists only metadata first, and fetches whole pods only from the namespaces that have such a pod.
+// PodsMissingInjectLabel lists the pods that name a lock in their annotation, but lack InjectLabel. Most pods of a
+// cluster use no lock, so it lists only metadata first, and fetches whole pods only from the namespaces that have such
+// a pod.
 func (a API) PodsMissingInjectLabel(scope Scope) (found []Pod, err error) {
 	const unlabelled = InjectLabel + "!=true"
 	hasNoLock := func(pod Pod) bool { return len(pod.LockNames()) == 0 }

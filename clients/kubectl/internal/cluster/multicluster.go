@@ -85,8 +85,8 @@ func (l Lock) clusterNamesMatching(keep func(ClusterStatus) bool) (names []strin
 	return names
 }
 
-// UnheldSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history, because
-// the Held condition stays False when another cluster's term ends.
+// UnheldSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history,
+// because the Held condition stays False when another cluster's term ends.
 func (l Lock) UnheldSince() time.Time {
 	since := l.Condition("Held").LastTransitionTime
 	for _, term := range l.Status.History {

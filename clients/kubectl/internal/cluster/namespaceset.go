@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// IsUneditedPerNamespaceSet reports whether this is the dedicated node set that the operator has created for a namespace,
-// and nobody has changed its spec since.
+// IsUneditedPerNamespaceSet reports whether this is the dedicated node set that the operator has created for a
+// namespace, and nobody has changed its spec since.
 func (s NodeSet) IsUneditedPerNamespaceSet() bool {
 	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
 }

@@ -52,8 +52,8 @@ func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
 
-// SidecarLacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match ConditionMessage.Flag in
-// the Java module contract.
+// SidecarLacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match
+// ConditionMessage.Flag in the Java module contract.
 func (p Pod) SidecarLacksCPU(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "short of CPU, ")
 }

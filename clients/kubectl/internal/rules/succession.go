@@ -27,8 +27,8 @@ type Succession struct {
 	Lock cluster.Lock
 	// Pods are all pods that name the lock.
 	Pods []cluster.Pod
-	// CordonedNodes names the cordoned Kubernetes nodes, and Outdated the pods with an old revision. Each is empty if
-	// unknown.
+	// CordonedNodes names the cordoned Kubernetes nodes, and OutdatedPods the pods with an old revision. Each is empty
+	// if unknown.
 	CordonedNodes, OutdatedPods []string
 }
 

@@ -218,7 +218,8 @@ func (s *Survey) RequirePods() error {
 	return nil
 }
 
-// IsOperatorLeaseStale reports whether the operator's Lease has not been renewed for so long that the operator must be down.
+// IsOperatorLeaseStale reports whether the operator's Lease has not been renewed for so long that the operator must be
+// down.
 func (s *Survey) IsOperatorLeaseStale(lease cluster.Lease) bool {
 	return s.Now.Sub(lease.Spec.RenewTime) > operatorLeaseStaleAge
 }

@@ -161,7 +161,8 @@ func (f *snapshotSource) pollLease(ctx context.Context) {
 	f.update(func() { f.operatorDownSince = awaySince })
 }
 
-// snapshot diagnoses the cached locks. With waitForFirstPoll, the result has no locks until the first poll has finished.
+// snapshot diagnoses the cached locks. With waitForFirstPoll, the result has no locks until the first poll has
+// finished.
 func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()

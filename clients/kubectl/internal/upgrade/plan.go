@@ -40,7 +40,8 @@ const (
 	// actionReplacePod deletes a pod whose application has not started, so that its controller creates one with the new
 	// sidecar.
 	actionReplacePod
-	// actionAwaitSidecar waits for a sidecar that already has the image but does not work yet, as after a killed upgrade.
+	// actionAwaitSidecar waits for a sidecar that already has the image but does not work yet, as after a killed
+	// upgrade.
 	actionAwaitSidecar
 	actionSkip
 )
@@ -240,7 +241,8 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 	return s
 }
 
-// obstacleToResumingLease says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it could.
+// obstacleToResumingLease says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it
+// could.
 func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) string {
 	shared := usesSharedMemory(pod)
 	cannotSave, cannotResume := r.cannotResumeLeases[imageVariant{pod.Sidecar().Image, shared}], r.cannotResumeLeases[imageVariant{r.image, shared}]

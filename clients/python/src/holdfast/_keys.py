@@ -17,9 +17,9 @@ _MAX_REQUEST_WAIT = 300  # The longest wait that the sidecar accepts in one requ
 _MAX_KEEP_FOR = 24 * 3600
 _MAX_EXPIRED_GRANTS = 3  # A call fails after this many leases that had expired when their response arrived.
 _MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
-_MAX_CALLS_PER_KEY = 4
-_MAX_MULTI_KEY_CALLS_PER_KEY = 32
-_MAX_CALLS_IN_FLIGHT = 64  # Also the limit on concurrent probes (requests that do not wait).
+_MAX_CONCURRENT_CALLS_PER_KEY = 4
+_MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32
+_MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE = 64  # Also the limit on concurrent probes (requests that do not wait).
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
 _random = random.SystemRandom()  # An application may give the global generator the same seed in all pods.
 
@@ -60,14 +60,14 @@ class KeyCall:
                 [names],
             )
         self._name = f"{lock}/{', '.join(names)}"
-        self._key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
+        self._qualified_key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._unanswered_body: Json | None = None  # The body of a sent request that has no response yet.
         self._term: Term | None = None
         self._limiter = limiter_for(sidecar)
         self._waiter = Waiter(sidecar, min(len(set(names)), _MAX_KEYS_PER_CALL))
         self._started_at = 0.0
         self._holds_other_key = False  # The call comes from a block that holds another key.
-        self._is_non_waiting = False  # The request is a probe or a final attempt, so a refusal is not retried.
+        self._is_non_waiting_request = False  # The request is a probe or a final attempt, so a refusal is not retried.
         self._watches_holder = False  # The call has no wait, so it waits only until the holder renews or releases.
 
     def __enter__(self) -> Self:
@@ -87,7 +87,7 @@ class KeyCall:
     async def acquire(self) -> Term:
         outer = [(key, term) for key, term in _held_keys.get() if term.is_held()]
         for key, _ in outer:
-            if key in self._key_ids:
+            if key in self._qualified_key_ids:
                 raise NestedError(
                     f"the caller holds {key}; pass its lease to the inner work, or, if the block does not wait for this"
                     " call, give it a wait and start it in an empty context: asyncio.create_task(...,"
@@ -114,7 +114,7 @@ class KeyCall:
             term.keep_for_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         # Record the held keys, to detect nested calls. If the lock allows several holders, a nested call may acquire
         # the same key, so record "" instead of its name.
-        _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._key_ids))))
+        _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._qualified_key_ids))))
         return term
 
     async def acquire_unless_done(self) -> Term | None:
@@ -142,9 +142,12 @@ class KeyCall:
         """Takes the call through the queues of its keys, and makes a final attempt if its wait ends there."""
         # Get the final-attempt queue now, although the call may never need it. A queue exists only while a call refers
         # to it, and this keeps its last refusal available while any call for these keys is in progress.
-        final_queue = self._key_queue("final_attempt", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
-        self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body_without_wait, False
-        return await self._wait_in_queues() or await self._final_attempt(final_queue)
+        final_queue = self._key_queue("final_attempt", tuple(self._qualified_key_ids), _MAX_CONCURRENT_CALLS_PER_KEY)
+        self._watches_holder, self._is_non_waiting_request = (
+            not self._wait and "keys" not in self._body_without_wait,
+            False,
+        )
+        return await self._wait_in_queues() or await self._make_final_attempt(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
         """Returns this call's queue of one kind for one key. Callers that hold another key have their own queues."""
@@ -153,11 +156,11 @@ class KeyCall:
     async def _wait_in_queues(self) -> Term | None:
         """Takes a permit from the queue of each key, and then sends the call. Returns None if the wait ends first."""
         if "keys" in self._body_without_wait:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
-            key_ids = sorted(set(self._key_ids))
-            queues = [self._key_queue("multi_key", key, 1, _MAX_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
+            key_ids = sorted(set(self._qualified_key_ids))
+            queues = [self._key_queue("multi_key", key, 1, _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
         else:
             kind: _QueueKind = "watch_holder" if self._watches_holder else "timed_wait"
-            queues = [self._key_queue(kind, self._key_ids[0], 1, _MAX_CALLS_PER_KEY)]
+            queues = [self._key_queue(kind, self._qualified_key_ids[0], 1, _MAX_CONCURRENT_CALLS_PER_KEY)]
         try:
             for queue in queues:
                 if not await queue.acquire_permit(
@@ -179,12 +182,12 @@ class KeyCall:
             for queue in queues:
                 queue.leave(self._waiter)
 
-    async def _final_attempt(self, final_queue: KeyQueue) -> Term:
+    async def _make_final_attempt(self, final_queue: KeyQueue) -> Term:
         """Sends one non-waiting request for a call whose wait ran out in a local queue, or reuses a recent refusal.
 
         The call cannot simply fail, because only the sidecar knows whether the key is held.
         """
-        ended_at, self._is_non_waiting = now(), True
+        ended_at, self._is_non_waiting_request = now(), True
         try:
             if not await final_queue.acquire_permit(self._waiter, max(self._retry_deadline(), ended_at + 1)):
                 raise overload_error()
@@ -222,25 +225,30 @@ class KeyCall:
         """
         try:
             self._limiter.calls_in_flight.add(self._waiter)
-            needs_probe = len(self._limiter.calls_in_flight) > _MAX_CALLS_IN_FLIGHT and not self._holds_other_key
+            needs_probe = (
+                len(self._limiter.calls_in_flight) > _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE and not self._holds_other_key
+            )
             return (await self._send_probe() if needs_probe else None) or await self._acquire_with_retries()
         finally:
             self._limiter.calls_in_flight.discard(self._waiter)
 
     async def _send_probe(self) -> Term | None:
         """Sends a non-waiting request. Returns None if it was refused and the call must send its waiting request."""
-        queue, is_final_attempt = self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT), self._is_non_waiting
+        queue, is_final_attempt = (
+            self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE),
+            self._is_non_waiting_request,
+        )
         try:
             if not await queue.acquire_permit(self._waiter, max(self._retry_deadline(), now() + 1)):
                 raise overload_error()
-            self._is_non_waiting = True
+            self._is_non_waiting_request = True
             return await self._acquire_with_retries()
         except HeldError:
             if is_final_attempt:
                 raise
             return None
         finally:
-            self._is_non_waiting = is_final_attempt
+            self._is_non_waiting_request = is_final_attempt
             queue.leave(self._waiter)
 
     async def _try_acquire(self) -> Term:
@@ -301,7 +309,7 @@ class KeyCall:
                 # After a lost response, a refusal normally leads to a new request. With blocking=False it is final,
                 # because a new request could get the key when its holder releases it, which such a call must never do.
                 is_final = not earlier or (wait_fields and "holder" in response.body)
-                if is_final and (self._is_non_waiting or elapsed >= self._wait):
+                if is_final and (self._is_non_waiting_request or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
             elif not response.is_retryable() or elapsed >= max(self._wait, REQUEST_TIMEOUT):
                 raise response.error()
@@ -310,8 +318,10 @@ class KeyCall:
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
     async def _send_new_request(self, wait_fields: Json | None) -> Response:
-        left = 0 if self._is_non_waiting else min(max(self._started_at + self._wait - now(), 0), _MAX_REQUEST_WAIT)
-        watches_holder = self._watches_holder and not self._is_non_waiting
+        left = (
+            0 if self._is_non_waiting_request else min(max(self._started_at + self._wait - now(), 0), _MAX_REQUEST_WAIT)
+        )
+        watches_holder = self._watches_holder and not self._is_non_waiting_request
         wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body_without_wait["requestId"] = os.urandom(16).hex()
         self._unanswered_body = self._body_without_wait | wait

@@ -31,9 +31,9 @@ async def await_leadership(worker: Worker) -> Term:
         # responds immediately.
         response = await worker.poll_with_retry("Leader", "?until=held&timeout=30s", wait=30)
         if token := response.body.get("fencingToken"):
-            resignation = worker.resign_request({"fencingToken": token})
+            resignation = worker.new_resign_request({"fencingToken": token})
             term = Term(sidecar, worker.lock, response.body, response.sent_at, resignation)
-            if worker.admit_term(0, term):
+            if worker.try_start_term(0, term):
                 break
             await term.release()
             await sidecar.sleep(RETRY_DELAY)

@@ -55,10 +55,10 @@ class LockStore:
         # The current holders, by (lock, key) or (lock, shard number). A leader uses (lock, "").
         self._holders: dict[tuple[str, str], _Holder] = {}
         # For keys that were released with keepFor, the time until which they cannot be acquired.
-        self._kept_until: dict[tuple[str, str], float] = {}
+        self._keep_for_end_by_key: dict[tuple[str, str], float] = {}
         # The time of each worker's last poll, by lock and worker ID, in the order in which the workers arrived.
         self._last_poll_times: dict[str, dict[str, float]] = {}
-        self._ended_requests: set[str] = set()  # IDs of requests that may no longer acquire or renew a key.
+        self._ended_request_ids: set[str] = set()  # IDs of requests that may no longer acquire or renew a key.
 
     def declare_shards(self, lock: str, shards: int) -> None:
         with self._mutex:
@@ -76,14 +76,14 @@ class LockStore:
 
     def revoke(self, lock: str, key: str) -> None:
         with self._mutex:
-            for entry in [*self._holders, *self._kept_until]:
+            for entry in [*self._holders, *self._keep_for_end_by_key]:
                 if entry[0] == lock and key in ("", entry[1]):
                     self._evict(entry)
 
     def _evict(self, entry: tuple[str, str]) -> None:
-        self._kept_until.pop(entry, None)
+        self._keep_for_end_by_key.pop(entry, None)
         if holder := self._holders.pop(entry, None):
-            self._ended_requests.add(holder.id)  # Losing one key ends the whole multi-key lease.
+            self._ended_request_ids.add(holder.id)  # Losing one key ends the whole multi-key lease.
 
     def hand_over(self, lock: str, pod: object = None, worker: str = "") -> None:
         with self._mutex:
@@ -126,9 +126,9 @@ class LockStore:
         if not 1 <= len(keys) <= _MAX_KEYS_PER_REQUEST:
             return 400, {"detail": f"the request names {len(keys)} keys; allowed: 1 to {_MAX_KEYS_PER_REQUEST}"}
         lease, started_at = body["requestId"], now()
-        while lease not in self._ended_requests and not self._entries_held_by(lease):
+        while lease not in self._ended_request_ids and not self._entries_held_by(lease):
             holders = [self._holders[lock, key] for key in keys if (lock, key) in self._holders]
-            kept = max(0, *(self._kept_until.get((lock, key), 0) - now() for key in keys))
+            kept = max(0, *(self._keep_for_end_by_key.get((lock, key), 0) - now() for key in keys))
             waits_for_vanished = body.get("waitFor") == "vanished" and holders and holders[0].id
             if not holders and not kept:
                 self._holders |= {(lock, key): _Holder(lease, pod, next(_fencing_tokens), math.inf) for key in keys}
@@ -137,12 +137,12 @@ class LockStore:
                 if waits_for_vanished
                 else min(_parse_seconds(body.get("wait", "0")), _MAX_ACQUIRE_WAIT_SECONDS)
             ):
-                self._ended_requests.add(lease)
+                self._ended_request_ids.add(lease)
                 return 409, {"detail": "another caller holds the key", "holder": None, "keptForMs": kept * 1000}
             else:
                 self._mutex.wait(0.005)
                 self._remove_expired_holders()
-        if lease in self._ended_requests:
+        if lease in self._ended_request_ids:
             return 409, {"detail": "this request has ended"}
         return 200, self._renew(lease)[1] | {"waitedMs": int((now() - started_at) * 1000)}
 
@@ -151,7 +151,7 @@ class LockStore:
 
     def _renew(self, lease: str) -> Response:
         entries = self._entries_held_by(lease)
-        if not entries or lease in self._ended_requests:
+        if not entries or lease in self._ended_request_ids:
             return _GONE_RESPONSE
         grants = {key: self._holders[lock, key].renew() for lock, key in entries}
         tokens = {key: grant["fencingToken"] for key, grant in grants.items()}
@@ -159,11 +159,11 @@ class LockStore:
         return 200, grant | ({"fencingToken": 0} if len(entries) > 1 else {})
 
     def _release(self, lease: str, keep_for: float) -> Response:
-        self._ended_requests.add(lease)
+        self._ended_request_ids.add(lease)
         entries = self._entries_held_by(lease)
         for entry in entries:
             del self._holders[entry]
-            self._kept_until[entry] = now() + keep_for
+            self._keep_for_end_by_key[entry] = now() + keep_for
         return (200, {}) if entries else _GONE_RESPONSE
 
     def _poll(self, pod: object, lock: str, worker: str, wants_more: bool) -> Response:

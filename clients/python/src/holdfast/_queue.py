@@ -26,7 +26,7 @@ from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
 _MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
-_RESERVED_POD_KEYS = 100  # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
+_PRIORITY_ONLY_POD_KEYS = 100  # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
 _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
 # The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
 # for some other key.
@@ -133,8 +133,8 @@ class CallLimiter:
         self.calls_in_flight: set[Waiter] = set()  # Calls that have reserved their keys and have no outcome yet.
         self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
         self._borrowed_permits_by_queue: dict[KeyQueue, int] = {}
-        self._admitted_keys: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.
-        self._admitted_or_waiting_keys: dict[Waiter, int] = {}  # Also counts the calls that wait in reserve_keys.
+        self._keys_in_use: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.
+        self._keys_in_use_or_waiting: dict[Waiter, int] = {}  # Also counts the calls that wait in reserve_keys.
         self._pending_cancellations: set[Waiter] = set()
         self._priority_waiters: OrderedWaiters = OrderedDict()
         self._regular_waiters: OrderedWaiters = OrderedDict()
@@ -146,10 +146,15 @@ class CallLimiter:
     async def reserve_keys(self, waiter: Waiter, deadline: float, *, has_priority: bool) -> None:
         """Waits until the call's keys fit into the pod's limit. Call ``free_keys`` in any case.
 
-        A call with priority goes first, and may use the reserved keys. Raises ``UnavailableError`` at the deadline.
+        A call with priority goes first, and may use the keys that are set aside for such calls. Raises
+        ``UnavailableError`` at the deadline.
         """
-        self._admitted_or_waiting_keys[waiter] = waiter.key_count
-        if self._priority_waiters or self._regular_waiters or not self._can_admit(waiter, has_priority=has_priority):
+        self._keys_in_use_or_waiting[waiter] = waiter.key_count
+        if (
+            self._priority_waiters
+            or self._regular_waiters
+            or not self._can_grant_reservation(waiter, has_priority=has_priority)
+        ):
             if not has_priority and not self._has_room(waiter, has_priority=False) and self._all_calls_fit():
                 # The call needs some of the keys that are set aside for priority calls. Let it use them if, after a
                 # short delay, the keys of all running and waiting calls still fit into the pod's limit.
@@ -158,10 +163,13 @@ class CallLimiter:
             waiting = self._priority_waiters if has_priority else self._regular_waiters
             waiting[waiter] = None
             if not await waiter.wait(
-                lambda: self._next_waiter() == [waiter] and self._can_admit(waiter, has_priority=has_priority), deadline
+                lambda: (
+                    self._next_waiter() == [waiter] and self._can_grant_reservation(waiter, has_priority=has_priority)
+                ),
+                deadline,
             ):
                 raise overload_error()
-        self._admitted_keys[waiter] = waiter.key_count
+        self._keys_in_use[waiter] = waiter.key_count
         self._stop_waiting(waiter)
 
     def track_cancellation(self, waiter: Waiter) -> None:
@@ -170,12 +178,12 @@ class CallLimiter:
         A cancellation costs the sidecar more than an acquisition, so too many pending ones hold up further calls.
         """
         self._pending_cancellations.add(waiter)
-        self._admitted_keys[waiter] = self._admitted_or_waiting_keys[waiter] = waiter.key_count
+        self._keys_in_use[waiter] = self._keys_in_use_or_waiting[waiter] = waiter.key_count
 
     def free_keys(self, waiter: Waiter) -> None:
         self._pending_cancellations.discard(waiter)
-        self._admitted_keys.pop(waiter, None)
-        self._admitted_or_waiting_keys.pop(waiter, None)
+        self._keys_in_use.pop(waiter, None)
+        self._keys_in_use_or_waiting.pop(waiter, None)
         self._stop_waiting(waiter)
 
     def retry_delay(self) -> float:
@@ -183,7 +191,7 @@ class CallLimiter:
 
         So all calls together retry about a thousand times a second at most.
         """
-        return max(RETRY_DELAY, len(self._admitted_keys) / 1000) * _random.uniform(0.5, 1.5)
+        return max(RETRY_DELAY, len(self._keys_in_use) / 1000) * _random.uniform(0.5, 1.5)
 
     def _stop_waiting(self, waiter: Waiter) -> None:
         if self._priority_waiters or self._regular_waiters:
@@ -195,16 +203,16 @@ class CallLimiter:
     def _next_waiter(self) -> list[Waiter]:
         return _first_waiters(self._priority_waiters, 1) or _first_waiters(self._regular_waiters, 1)
 
-    def _can_admit(self, waiter: Waiter, *, has_priority: bool) -> bool:
+    def _can_grant_reservation(self, waiter: Waiter, *, has_priority: bool) -> bool:
         is_throttled = not has_priority and len(self._pending_cancellations) >= _MAX_PENDING_CANCELLATIONS
         return not is_throttled and self._has_room(waiter, has_priority=has_priority)
 
     def _has_room(self, waiter: Waiter, *, has_priority: bool) -> bool:
-        limit = _MAX_POD_KEYS - (0 if has_priority else _RESERVED_POD_KEYS)
-        return sum(self._admitted_keys.copy().values()) + waiter.key_count <= limit
+        limit = _MAX_POD_KEYS - (0 if has_priority else _PRIORITY_ONLY_POD_KEYS)
+        return sum(self._keys_in_use.copy().values()) + waiter.key_count <= limit
 
     def _all_calls_fit(self) -> bool:
-        demand = self._admitted_or_waiting_keys
+        demand = self._keys_in_use_or_waiting
         return len(demand) <= _MAX_POD_KEYS and sum(demand.copy().values()) <= _MAX_POD_KEYS
 
 

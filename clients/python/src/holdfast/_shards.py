@@ -29,13 +29,13 @@ class ShardRunner:
         self._lock = worker.lock
         self._run_round = run_round
         self._state_changed = worker.state_changed
-        self._running_terms: dict[int, Term] = {}
+        self._running_terms_by_shard: dict[int, Term] = {}
         # The backoff and the time of the last failure, by shard number.
         self._last_failure_by_shard: dict[int, tuple[float, float]] = {}
         # When each shard's current round (one call of its work function) started. The time is in the future during the
         # delay before a round. The entry of a term's last round stays until the shard is released, because the release
         # waits for any threads that the round left running.
-        self._round_start_by_shard: dict[int, float] = {}
+        self._round_start_time_by_shard: dict[int, float] = {}
         self._round_monitor = LongRoundMonitor(worker.lock)
         self._shard_count = 0
         self._accepts_shards = True
@@ -48,28 +48,28 @@ class ShardRunner:
         try:
             while True:
                 self._apply_response(
-                    await worker.poll_with_retry("Shards", running=self._running_terms.copy().values())
+                    await worker.poll_with_retry("Shards", running=self._running_terms_by_shard.copy().values())
                 )
-                terms = self._running_terms.copy().values()
+                terms = self._running_terms_by_shard.copy().values()
                 intervals = (term.refresh_interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
                 await sleep_or_wake(min(intervals, default=worker.poll_after or 1), self._state_changed)
         finally:
             self._stop()
             # Drain in a separate task, so that a second cancellation does not stop the renewals.
             if isinstance(self._sidecar.runtime, AsyncioRuntime):
-                draining = self._sidecar.runtime.start_restarting(self._drain)
+                draining = self._sidecar.runtime.start_restarting(self._finish_work_and_resign)
                 await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.fork_detector.is_forked():
-                run_despite_signals(self._drain)
+                run_despite_signals(self._finish_work_and_resign)
 
     def _apply_response(self, response: Response) -> None:
         """Updates the terms of the running shards from a poll response, and starts work for newly granted shards."""
         if "of" not in response.body:
             return
         timeout = response.body.get("handOverTimeoutMs", 0) / 1000 or DEFAULT_HAND_OVER_TIMEOUT
-        if warning := self._round_monitor.next_warning(self._round_start_by_shard.copy(), timeout, now()):
+        if warning := self._round_monitor.next_warning(self._round_start_time_by_shard.copy(), timeout, now()):
             log.warning("%s", warning)
-        running = self._running_terms.copy()
+        running = self._running_terms_by_shard.copy()
         grants = {grant["shard"]: grant for grant in response.body["shards"]}
         grants |= {grant["shard"]: grant | {"handingOver": True} for grant in response.body["leaving"]}
         if not running:
@@ -80,19 +80,21 @@ class ShardRunner:
         for number, term in running.items():
             term.update(grants.pop(number, {}), response.sent_at)
         for number, grant in grants.items():
-            resignation = self._worker.resign_request({"shard": number, "fencingToken": grant["fencingToken"]})
+            resignation = self._worker.new_resign_request({"shard": number, "fencingToken": grant["fencingToken"]})
             name = f"shard {number} of {self._lock}"
-            term = self._running_terms[number] = Term(self._sidecar, name, grant, response.sent_at, resignation)
+            term = self._running_terms_by_shard[number] = Term(
+                self._sidecar, name, grant, response.sent_at, resignation
+            )
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._shard_count, grant["shardSelector"])
             self._sidecar.runtime.start_persistent(functools.partial(self._run_term, term, shard))
 
     async def _run_term(self, term: Term, shard: Shard) -> None:
         """Runs the work of a newly granted shard until it fails or must stop, and then releases the shard."""
-        if self._running_terms.get(shard.number) is not term:
+        if self._running_terms_by_shard.get(shard.number) is not term:
             return  # The task was restarted after a cancellation, but its first run has already released the shard.
         try:
-            if self._worker.admit_term(shard.number, term) and self._accepts_shards and not term.is_forked():
+            if self._worker.try_start_term(shard.number, term) and self._accepts_shards and not term.is_forked():
                 term.fork_detector = ForkDetector()
                 term.start_watchdog()
                 if isinstance(self._sidecar.runtime, AsyncioRuntime):
@@ -101,8 +103,8 @@ class ShardRunner:
         finally:
             with contextlib.suppress(asyncio.CancelledError):
                 await term.finish(has_failed=True)
-            self._round_start_by_shard.pop(shard.number, None)
-            del self._running_terms[shard.number]
+            self._round_start_time_by_shard.pop(shard.number, None)
+            del self._running_terms_by_shard[shard.number]
             self._state_changed.set()
 
     async def _run_rounds(self, term: Term, shard: Shard) -> None:
@@ -111,7 +113,7 @@ class ShardRunner:
         delay = max(0, failed_at + backoff - now())
         try:
             while not term.stop_error() and not term.is_forked():
-                self._round_start_by_shard[shard.number] = now() + delay
+                self._round_start_time_by_shard[shard.number] = now() + delay
                 await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
         # Also catch SystemExit and a CancelledError from another task, which would end this thread or task silently.
@@ -128,23 +130,23 @@ class ShardRunner:
 
     def _stop(self) -> None:
         self._accepts_shards = False
-        for term in self._running_terms.copy().values():
+        for term in self._running_terms_by_shard.copy().values():
             term.stop()
 
-    async def _drain(self) -> None:
+    async def _finish_work_and_resign(self) -> None:
         """Keeps renewing the shards until their work has returned, and then resigns from the lock.
 
         Resigning earlier would stop the renewals.
         """
-        while self._running_terms:
+        while self._running_terms_by_shard:
             self._apply_response(
                 await self._sidecar.send(
-                    self._worker.new_request("?more=false", self._running_terms.copy().values()), 1
+                    self._worker.new_request("?more=false", self._running_terms_by_shard.copy().values()), 1
                 )
             )
             await sleep_or_wake(RETRY_DELAY, self._state_changed)
-        self._apply_response(await self._sidecar.send(self._worker.resign_request(), 1))
-        while self._running_terms:
+        self._apply_response(await self._sidecar.send(self._worker.new_resign_request(), 1))
+        while self._running_terms_by_shard:
             await sleep_or_wake(RETRY_DELAY, self._state_changed)
 
 

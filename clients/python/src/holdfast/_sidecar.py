@@ -144,8 +144,8 @@ class Sidecar:
     ) -> Response:
         """Sends a request and returns its response, which has the status 0 if the connection failed or timed out.
 
-        ``is_long_running`` marks a long-running request. It raises ``ClosedError`` when the client is closed, and keeps waiting
-        after the timeout as long as the sidecar responds to health checks.
+        With ``is_long_running``, it raises ``ClosedError`` when the client is closed, and keeps waiting after the
+        timeout as long as the sidecar responds to health checks.
         """
         sent_at, data, sock = now(), b"", None
         try:

@@ -78,11 +78,11 @@ class Worker:
         )
         self.fork_detector = self._stream.fork_detector
 
-    def admit_term(self, shard: int, term: Term) -> bool:
+    def try_start_term(self, shard: int, term: Term) -> bool:
         """Records the term's fencing token, and returns whether work may start under it.
 
-        Each token is admitted only once: the resign request for a used token may still be in flight, and would release
-        the lock while new work runs.
+        Each token is accepted only once, because the resign request for a used token may still be in flight, and would
+        release the lock while new work runs.
         """
         is_new = self._lock_state.last_token_by_shard.get(shard) != term.token
         self._lock_state.last_token_by_shard[shard] = term.token
@@ -97,7 +97,7 @@ class Worker:
         headers = f"Holdfast-Worker: {self._id}\r\n" + (f"Holdfast-Tokens: {tokens}\r\n" if tokens else "")
         return Request("GET", lock_path(self.lock) + suffix, headers=headers)
 
-    def resign_request(self, body: Json | None = None) -> Request:
+    def new_resign_request(self, body: Json | None = None) -> Request:
         return self.new_request("/resign")._replace(method="POST", body=body)
 
     async def poll_once(
