@@ -43,9 +43,10 @@ final class BenchmarkCluster implements AutoCloseable {
     /** Waits until the namespaces of earlier rows have gone. */
     void awaitNoPods() throws Exception {
         var kubectl = kubectl("default");
-        await(
-                "the end of earlier pods",
-                () -> !kubectl.output("get", "namespaces").contains("Terminating"));
+        await("the end of earlier pods", () -> {
+            var namespaces = kubectl.run("get", "namespaces");
+            return namespaces.succeeded() && !namespaces.output().contains("Terminating");
+        });
     }
 
     static String commandLine(ProcessHandle process) {

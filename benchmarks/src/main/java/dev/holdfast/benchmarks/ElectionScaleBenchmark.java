@@ -1,36 +1,100 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.benchmarks.ElectionCapacity.Outcome;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Benchmark of many leader elections on real pods, with Holdfast and with client-go. Measures whether each election
- * gets and keeps a leader, and the resource cost.
+ * gets and keeps a leader, and the resource cost. The number of elections rises until each contestant fails or reaches
+ * a limit of the test cluster.
  */
 record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
-    /** With the default requests, the scheduler finds no room for many more pods. */
-    private static final List<Integer> DEPLOYMENTS = List.of(2, 10, 20);
+    private static final int SMALL_SIZE = 100;
+
+    /** The number of elections at which the targets are evaluated. */
+    private static final int TARGET_SIZE = 1000;
+
+    /** The second size of a quick run. It exceeds the kubelets' pod limit, so the search ends without running it. */
+    private static final int QUICK_OVERSIZE = 8000;
 
     private static final int ELECTIONS_PER_DEPLOYMENT = 50;
-    private static final Duration SETTLE_TIME = Duration.ofSeconds(30);
-    private static final Duration MEASUREMENT_TIME = Duration.ofSeconds(30);
+
+    /** The duration of the settling phase, and of the measurement that follows it. */
+    private static final Duration PHASE_DURATION = Duration.ofSeconds(30);
+
+    private static final Duration QUICK_PHASE_DURATION = Duration.ofSeconds(10);
+
+    /** How long all pods of a step together may take to become ready. */
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(6);
 
     /** More rollouts at once would overload the machines, and each takes long alone. */
     private static final int MAX_CONCURRENT_ROLLOUTS = 3;
 
-    /** @param cells of the report */
-    private record Measurement(List<String> cells, StepLog terms) {}
+    /** The CPU request that the webhook gives a sidecar by default: 1m per lock, and 20m for several elections. */
+    private static final int SIDECAR_MILLICORES = ELECTIONS_PER_DEPLOYMENT + 20;
+
+    /** The applications' CPU request in the steps that have one, unless less fits beside the sidecars. */
+    private static final int MAX_APPLICATION_MILLICORES = 20;
+
+    /** The chart's default memory limit of a sidecar. */
+    private static final int SIDECAR_MEBIBYTES = 160;
+
+    /** A generous estimate of a pod's memory without a sidecar, including its shim and its cost in the API server. */
+    private static final int POD_MEBIBYTES = 60;
+
+    /** One run of a contestant with a number of elections. A CPU request of 0 means none. */
+    private record Trial(Elector elector, int elections, int applicationMillicores) {
+        int deployments() {
+            return elections / ELECTIONS_PER_DEPLOYMENT;
+        }
+
+        String title() {
+            return elector.name() + (applicationMillicores == 0 ? "" : ", requesting " + applicationMillicores + "m");
+        }
+    }
+
+    /**
+     * One row of the report's table.
+     *
+     * @param figures the cells from "ever led" to the last process group
+     * @param cpuWeight the cgroup CPU weight of an application's container, or blank
+     */
+    private record Measurement(
+            String title, int elections, List<String> figures, StepLog terms, String cpuWeight, Outcome outcome) {
+        static Measurement missing(String title, int elections, String reason) {
+            var blanks = Collections.nCopies(figureColumns().size(), "");
+            return new Measurement(title, elections, blanks, StepLog.parse(""), "", Outcome.notMeasured(reason));
+        }
+
+        Measurement withCpuWeight(String weight) {
+            return new Measurement(title, elections, figures, terms, weight, outcome);
+        }
+
+        List<String> cells() {
+            var cells = new ArrayList<>(List.of(title, Integer.toString(elections)));
+            cells.addAll(figures);
+            cells.addAll(List.of(cpuWeight, elections == 0 ? "" : outcome.description()));
+            return cells;
+        }
+    }
 
     private enum ProcessGroup {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
@@ -62,101 +126,232 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var lines = new ArrayList<Measurement>();
+        var phase = quick ? QUICK_PHASE_DURATION : PHASE_DURATION;
+        var rows = new ArrayList<Measurement>();
         cluster.awaitNoPods();
-        lines.add(measure("none", 0, () -> StepLog.parse("")));
-        var last = new HashMap<Contestant, StepLog>();
-        for (var deployments : quick ? DEPLOYMENTS.subList(0, 1) : DEPLOYMENTS) {
-            for (var contestant : present) {
-                lines.addAll(elect((Elector) contestant, deployments));
-                last.put(contestant, lines.getLast().terms);
+        var request = chooseApplicationRequest(ClusterHeadroom.read(cluster.kubectl("default")));
+        addRow(rows, measure("none", 0, phase, () -> StepLog.parse("")));
+
+        // The fixed sizes run first, so that the aftermath of a larger overload cannot affect them.
+        var fixedSizes = quick ? List.of(SMALL_SIZE) : List.of(SMALL_SIZE, TARGET_SIZE);
+        var capacities = new LinkedHashMap<Elector, ElectionCapacity>();
+        present.forEach(contestant ->
+                capacities.put((Elector) contestant, new ElectionCapacity(quick ? QUICK_OVERSIZE : TARGET_SIZE)));
+        for (var size : fixedSizes) {
+            capacities.forEach(
+                    (elector, capacity) -> capacity.add(size, runTrial(new Trial(elector, size, 0), phase, rows)));
+        }
+        for (var elector : capacities.keySet()) {
+            runTrial(new Trial(elector, fixedSizes.getLast(), request), phase, rows);
+        }
+
+        var failedSizes = new TreeSet<Integer>();
+        capacities.reversed().forEach((elector, capacity) -> {
+            for (var next = capacity.nextSize(); next.isPresent(); next = capacity.nextSize()) {
+                capacity.add(next.getAsInt(), runTrial(new Trial(elector, next.getAsInt(), 0), phase, rows));
+            }
+            System.err.println(elector.name() + ": " + capacity.summary());
+            failedSizes.addAll(capacity.failedSizes());
+        });
+        failedSizes.remove(fixedSizes.getLast());
+        for (var size : failedSizes) {
+            for (var elector : capacities.keySet()) {
+                runTrial(new Trial(elector, size, request), phase, rows);
             }
         }
-        var columns = new ArrayList<>(List.of(
-                "contestant",
-                "elections",
-                "ever led",
-                "kept their first term",
-                "API writes/s",
-                "API reads/s",
-                "new terms"));
-        Stream.of(ProcessGroup.values()).forEach(processGroup -> columns.add(processGroup.title));
+
+        var columns = new ArrayList<>(List.of("contestant", "elections"));
+        columns.addAll(figureColumns());
+        columns.addAll(List.of("CPU weight", "result"));
         return new Section(
                 "Many elections",
-                "Each election has a leader and a standby. A pod takes part in " + ELECTIONS_PER_DEPLOYMENT
-                        + " elections, so that all pods fit on one machine."
-                        + " This favors Holdfast, which needs a sidecar for each pod. The contestants run one after the other. Each is measured for "
-                        + MEASUREMENT_TIME.toSeconds()
-                        + " s, from " + SETTLE_TIME.toSeconds()
-                        + " s after all applications have begun at once. The columns \"ever led\" and \"kept their first term\" cover both times. Holdfast has the defaults of its chart. Requests are those of the whole cluster, from the API server's metrics."
-                        + " With no client, the applications make no calls, as behind a Service or a readiness gate, and the terms are those in the locks' status."
-                        + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
+                methodology(phase, request) + "\n\n" + describeCapacities(capacities),
                 columns,
-                lines.stream().map(Measurement::cells).toList(),
-                quick ? List.of() : evaluateTargets(last));
+                rows.stream()
+                        .sorted(Comparator.comparingInt(Measurement::elections))
+                        .map(Measurement::cells)
+                        .toList(),
+                evaluateTargets(rows));
     }
 
-    /** @param last the terms of each contestant's largest run */
-    private static List<Verdict> evaluateTargets(Map<Contestant, StepLog> last) {
-        var own = last.get(Elector.HOLDFAST);
-        var rival = last.get(Elector.DEFAULTS);
-        if (own == null || rival == null) {
+    private static List<String> figureColumns() {
+        return Stream.concat(
+                        Stream.of("ever led", "kept their first term", "API writes/s", "API reads/s", "new terms"),
+                        Stream.of(ProcessGroup.values()).map(processGroup -> processGroup.title))
+                .toList();
+    }
+
+    /** Returns a CPU request, in millicores, with which Holdfast's pods still fit the nodes at the targets' size. */
+    private static int chooseApplicationRequest(ClusterHeadroom headroom) {
+        var perPod = headroom.millicoresPerNode() / (TARGET_SIZE / ELECTIONS_PER_DEPLOYMENT);
+        return Math.clamp(perPod - SIDECAR_MILLICORES, 1, MAX_APPLICATION_MILLICORES);
+    }
+
+    private static String methodology(Duration phase, int applicationMillicores) {
+        return """
+                Each election has a leader and a standby. Each pod takes part in %1$s elections, so that all pods fit on one machine. \
+                This favors Holdfast, which needs a sidecar in each pod. Holdfast uses the defaults of its chart. \
+                The contestants run one after the other. In each step, all applications start at once, and a measurement of %2$s s begins %2$s s later.
+
+                A step passes if every election had a leader and at least %3$s %% of the elections kept their first term, which means that no second term began. \
+                Both counts cover the time from the applications' start to the end of the measurement. \
+                The number of elections rises until the contestant fails, its pods do not start within %4$s minutes, or the next step would exceed the available memory or a limit of the test cluster.
+
+                The applications request no CPU, except in the rows marked "requesting %5$sm", where those of both contestants request that amount. Each sidecar requests %6$sm in addition. \
+                The column "CPU weight" is read from the cgroup of one application's container. \
+                In the rows marked "no client", the applications make no calls, as behind a Service or a readiness gate, and the terms come from the locks' status.
+
+                API requests are counted for the whole cluster, from the API server's metrics. The three columns of processes show CPU in percent of one core, and anonymous memory. \
+                Redis and the operators also run during client-go's steps, although it does not need them.\
+                """.formatted(
+                        ELECTIONS_PER_DEPLOYMENT,
+                        phase.toSeconds(),
+                        ElectionCapacity.MIN_KEPT_PERCENT,
+                        START_TIMEOUT.toMinutes(),
+                        applicationMillicores,
+                        SIDECAR_MILLICORES);
+    }
+
+    private static String describeCapacities(Map<Elector, ElectionCapacity> capacities) {
+        return "**The results depend on the processor**, because the whole cluster shares the cores of one machine."
+                + " A step that was not measured does not show that the contestant would fail it."
+                + " These are the capacities in this run, with applications that request no CPU:\n\n"
+                + capacities.entrySet().stream()
+                        .map(entry -> "- **" + entry.getKey().name() + ":** "
+                                + entry.getValue().summary())
+                        .collect(Collectors.joining("\n"));
+    }
+
+    /** Evaluates the targets, if both contestants have a row for them. A step that was not measured misses them. */
+    private static List<Verdict> evaluateTargets(List<Measurement> rows) {
+        var own = findTargetRow(rows, Elector.HOLDFAST).map(Measurement::terms);
+        var rival = findTargetRow(rows, Elector.DEFAULTS);
+        if (own.isEmpty() || rival.isEmpty()) {
             return List.of();
         }
+        var ledRatio = rival.get().outcome.kind() == Outcome.Kind.NOT_MEASURED
+                ? Double.NaN
+                : (double) own.get().elections() / rival.get().terms.elections();
         return List.of(
-                Target.ELECTIONS_LED.evaluate((double) own.elections() / rival.elections()),
-                Target.ELECTIONS_KEPT.evaluate(
-                        (double) own.electionsWithOneStep() / (DEPLOYMENTS.getLast() * ELECTIONS_PER_DEPLOYMENT)));
+                Target.ELECTIONS_LED.evaluate(ledRatio),
+                Target.ELECTIONS_KEPT.evaluate((double) own.get().electionsWithOneStep() / TARGET_SIZE));
     }
 
-    private List<Measurement> elect(Elector elector, int deployments) throws Exception {
-        cluster.awaitNoPods();
-        var pods = ElectorPods.create(cluster, elector, name());
+    private static Optional<Measurement> findTargetRow(List<Measurement> rows, Elector elector) {
+        return rows.stream()
+                .filter(row -> row.elections == TARGET_SIZE && row.title.equals(elector.name()))
+                .findFirst();
+    }
+
+    private static void addRow(List<Measurement> rows, Measurement row) {
+        rows.add(row);
+        System.err.println(row.cells());
+    }
+
+    /** Runs one step and adds its rows. An error becomes the step's outcome, so that the other results are kept. */
+    private Outcome runTrial(Trial trial, Duration phase, List<Measurement> rows) {
+        var begin = System.nanoTime();
+        System.err.println("starting " + trial.elections + " elections with " + trial.title() + " ...");
+        Measurement result;
         try {
-            for (var i = 0; i < deployments; i++) {
-                var name = "worker-" + i;
-                pods.deploy(
-                        name,
-                        IntStream.range(0, ELECTIONS_PER_DEPLOYMENT)
-                                .mapToObj(each -> name + "-" + each)
-                                .toList());
-                if (i + 1 >= MAX_CONCURRENT_ROLLOUTS) {
-                    var earlier = "deployment/worker-" + (i + 1 - MAX_CONCURRENT_ROLLOUTS);
-                    pods.kubectl().output("rollout", "status", earlier, "--timeout=5m");
+            var limit = findExceededLimit(trial);
+            result = limit.isPresent()
+                    ? Measurement.missing(trial.title(), trial.elections, limit.get())
+                    : elect(trial, phase, rows);
+        } catch (Exception e) {
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            e.printStackTrace();
+            result = Measurement.missing(trial.title(), trial.elections, "the test cluster returned an error");
+        }
+        addRow(rows, result);
+        System.err.println(
+                "the step took " + Duration.ofNanos(System.nanoTime() - begin).toSeconds() + " s");
+        return result.outcome;
+    }
+
+    /** Waits until the cluster has recovered from the previous step, and checks whether this step fits. */
+    private Optional<String> findExceededLimit(Trial trial) throws Exception {
+        cluster.awaitNoPods();
+        var kubectl = cluster.kubectl("default");
+        kubectl.output("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=2m");
+        var headroom = ClusterHeadroom.read(kubectl);
+        System.err.println(headroom);
+        var hasSidecar = trial.elector.hasSidecar();
+        return headroom.exceededLimit(
+                trial.deployments(),
+                trial.applicationMillicores + (hasSidecar ? SIDECAR_MILLICORES : 0),
+                POD_MEBIBYTES + (hasSidecar ? SIDECAR_MEBIBYTES : 0));
+    }
+
+    /** Returns the measurement with running applications. Holdfast's row without a client is added to the rows. */
+    private Measurement elect(Trial trial, Duration phase, List<Measurement> rows) throws Exception {
+        var pods = ElectorPods.create(cluster, trial.elector, name());
+        try {
+            if (!deploy(pods, trial)) {
+                System.err.println(pods.kubectl()
+                        .run("get", "events", "--field-selector=type=Warning", "--request-timeout=20s")
+                        .output());
+                return Measurement.missing(
+                        trial.title(),
+                        trial.elections,
+                        "its pods did not start within " + START_TIMEOUT.toMinutes() + " minutes");
+            }
+            if (trial.elector.hasSidecar()) {
+                Thread.sleep(phase);
+                if (trial.applicationMillicores == 0) {
+                    addRow(rows, measure("Holdfast, no client", trial.elections, phase, pods::holders));
                 }
             }
-            pods.awaitRollouts();
-            var lines = new ArrayList<Measurement>();
-            Thread.sleep(elector.hasSidecar() ? SETTLE_TIME : Duration.ZERO);
-            if (elector.equals(Elector.HOLDFAST)) {
-                lines.add(measure("Holdfast, no client", deployments * ELECTIONS_PER_DEPLOYMENT, pods::holders));
-            }
             pods.start();
-            Thread.sleep(SETTLE_TIME);
-            lines.add(measure(elector.name(), deployments * ELECTIONS_PER_DEPLOYMENT, pods::log));
-            return lines;
+            Thread.sleep(phase);
+            return measure(trial.title(), trial.elections, phase, pods::log).withCpuWeight(pods.cpuWeight());
         } finally {
             pods.delete();
         }
     }
 
-    private Measurement measure(String name, int elections, Callable<StepLog> terms) throws Exception {
-        var kubectl = cluster.kubectl("default");
+    /** Creates the Deployments of a step, and returns whether all of their pods became ready in time. */
+    private static boolean deploy(ElectorPods pods, Trial trial) throws InterruptedException {
+        var deadlineNanos = System.nanoTime() + START_TIMEOUT.toNanos();
+        for (var i = 0; i < trial.deployments(); i++) {
+            var name = "worker-" + i;
+            pods.deploy(
+                    name,
+                    IntStream.range(0, ELECTIONS_PER_DEPLOYMENT)
+                            .mapToObj(each -> name + "-" + each)
+                            .toList(),
+                    trial.applicationMillicores);
+            var earlier = i + 1 - MAX_CONCURRENT_ROLLOUTS;
+            if (earlier >= 0 && !pods.awaitRollout("deployment/worker-" + earlier, deadlineNanos)) {
+                return false;
+            }
+        }
+        return pods.awaitRollout("deployments", deadlineNanos);
+    }
+
+    private Measurement measure(String name, int elections, Duration duration, Callable<StepLog> terms)
+            throws Exception {
+        var metricsBefore = readApiServerMetrics();
         var termsBefore = Set.copyOf(terms.call().steps());
-        var metricsBefore = kubectl.output("get", "--raw=/metrics");
         var begin = System.nanoTime();
         var before = usage();
-        Thread.sleep(MEASUREMENT_TIME);
+        Thread.sleep(duration);
         var nanos = System.nanoTime() - begin;
         var after = usage();
-        var metrics = kubectl.output("get", "--raw=/metrics");
-        var seconds = (System.nanoTime() - begin) / 1e9;
         var termsAfter = terms.call();
-        var line = new ArrayList<>(List.of(name, Integer.toString(elections), Long.toString(termsAfter.elections())));
-        line.add(Long.toString(termsAfter.electionsWithOneStep()));
+        var metrics = readApiServerMetrics();
+        var seconds = (System.nanoTime() - begin) / 1e9;
+        var line = new ArrayList<>(
+                List.of(Long.toString(termsAfter.elections()), Long.toString(termsAfter.electionsWithOneStep())));
         for (var verbs : List.of("POST|PUT|PATCH|APPLY|DELETE", "GET|LIST")) {
-            line.add(String.format(
-                    Locale.ROOT, "%.1f", (requests(metrics, verbs) - requests(metricsBefore, verbs)) / seconds));
+            if (metricsBefore.isPresent() && metrics.isPresent()) {
+                var count = requests(metrics.get(), verbs) - requests(metricsBefore.get(), verbs);
+                line.add(String.format(Locale.ROOT, "%.1f", count / seconds));
+            } else {
+                line.add("no response");
+            }
         }
         var newTerms = termsAfter.steps().stream()
                 .filter(term -> !termsBefore.contains(term))
@@ -174,8 +369,14 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
             }
             line.add(String.format(Locale.ROOT, "%.1f %%, %,d MiB", 100.0 * used / nanos, kibibytes / 1024));
         }
-        System.err.println(line);
-        return new Measurement(line, termsAfter);
+        var outcome = Outcome.of(elections, termsAfter.elections(), termsAfter.electionsWithOneStep());
+        return new Measurement(name, elections, line, termsAfter, "", outcome);
+    }
+
+    /** Returns the API server's metrics, or empty if it is too overloaded to respond. */
+    private Optional<String> readApiServerMetrics() {
+        var result = cluster.kubectl("default").run("get", "--raw=/metrics", "--request-timeout=20s");
+        return result.succeeded() ? Optional.of(result.output()) : Optional.empty();
     }
 
     /** By process id. */

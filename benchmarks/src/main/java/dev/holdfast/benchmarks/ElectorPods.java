@@ -4,6 +4,7 @@ import dev.holdfast.kit.Kubectl;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -35,8 +36,13 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
         return pods;
     }
 
-    /** A leader logs only once a day, so each line of the log is a new term. */
-    void deploy(String name, List<String> elections) {
+    /**
+     * Creates a Deployment whose pods campaign in these elections. A leader logs only once a day, so each line of the
+     * log is a new term.
+     *
+     * @param millicores the application's CPU request, or 0 for none
+     */
+    void deploy(String name, List<String> elections, int millicores) {
         var hasSidecar = elector.hasSidecar();
         if (hasSidecar) {
             kubectl.create(elections.stream()
@@ -65,6 +71,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                     - name: app
                       image: holdfast-e2e/debian:local
                       command: [sh, -c, 'trap exit TERM; until [ -e %6$s ]; do sleep 1; done; exec /shared/elector %5$s -log=%6$s %7$s']
+                      resources: {%8$s}
                       volumeMounts: [{name: shared, mountPath: /shared}]
             """.formatted(
                         name,
@@ -73,7 +80,8 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),
-                        String.join(" ", elections)));
+                        String.join(" ", elections),
+                        millicores == 0 ? "" : "requests: {cpu: " + millicores + "m}"));
     }
 
     /** The programs wait for their log, because no more pods could start once they overload the API server. */
@@ -88,8 +96,43 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                 .toList();
     }
 
-    void awaitRollouts() {
-        kubectl.output("rollout", "status", "deployments", "--timeout=5m");
+    /** Waits for a rollout, and returns whether it finished before the deadline. Retries if kubectl fails earlier. */
+    boolean awaitRollout(String resource, long deadlineNanos) throws InterruptedException {
+        while (true) {
+            var seconds = Duration.ofNanos(deadlineNanos - System.nanoTime()).toSeconds();
+            if (seconds <= 0) {
+                return false;
+            }
+            var result = kubectl.run("rollout", "status", resource, "--timeout=" + seconds + "s");
+            if (result.succeeded()) {
+                return true;
+            }
+            System.err.println(result.output());
+            Thread.sleep(1000);
+        }
+    }
+
+    /**
+     * Returns the CPU weight in the cgroup of one running application, which shows whether the kubelet has applied its
+     * request. That is {@code cpu.shares} with cgroup v1, and {@code cpu.weight} with v2.
+     */
+    String cpuWeight() {
+        for (var program : programs()) {
+            try {
+                for (var line : Files.readAllLines(Path.of("/proc/" + program.pid() + "/cgroup"))) {
+                    var fields = line.split(":", 3);
+                    var file = List.of(fields[1].split(",", -1)).contains("cpu")
+                            ? Path.of("/sys/fs/cgroup/cpu", fields[2], "cpu.shares")
+                            : Path.of("/sys/fs/cgroup", fields[2], "cpu.weight");
+                    if (Files.exists(file)) {
+                        return Files.readString(file).strip();
+                    }
+                }
+            } catch (IOException _) {
+                // The process has just exited, so try the next one.
+            }
+        }
+        return "unknown";
     }
 
     private Path logFile() {
@@ -109,9 +152,13 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                 + "\n");
     }
 
-    void delete() throws IOException {
+    /** Stops the applications and deletes the namespace. Retries, because the API server may still be overloaded. */
+    void delete() throws Exception {
         Files.deleteIfExists(logFile());
         programs().forEach(ProcessHandle::destroyForcibly);
-        kubectl.output("delete", "namespace", kubectl.namespace(), "--wait=false");
+        BenchmarkCluster.await(
+                "the deletion of " + kubectl.namespace(),
+                () -> kubectl.run("delete", "namespace", kubectl.namespace(), "--wait=false", "--ignore-not-found")
+                        .succeeded());
     }
 }

@@ -99,16 +99,18 @@ record OverloadBenchmark(Contestants allContestants, Path home) implements Row {
         }
         return new Section(
                 "Keys under overload",
-                "Each caller is a virtual thread that acquires its key and releases it at once, again and again, with a wait of "
+                "Each caller is a virtual thread that repeatedly acquires its key and releases it at once. It waits up to "
                         + KeyService.ACQUIRE_TIMEOUT.toSeconds()
-                        + " s. Both sidecars get today's Java client, and run with the"
-                        + " options of their image, without its archive. With etcd, each caller has its own lease. Each line is one"
-                        + " measurement of " + MEASUREMENT_TIME.toSeconds() + " s, which begins "
+                        + " s for the key. The sidecar that is named after a commit is the last release. Both sidecars are called"
+                        + " through the current Java client, and run with the Java options of their image, but without its class data"
+                        + " archive. With etcd, each caller has its own lease. The rates depend on the processor, so compare only figures of one run."
+                        + "\n\nEach row is one measurement of " + MEASUREMENT_TIME.toSeconds() + " s, which begins "
                         + RAMP_UP_TIME.toSeconds()
-                        + " s after the callers. Meanwhile a further caller holds another key. Then all callers are interrupted."
-                        + " The column \"afterwards\" has the median time of one caller " + RECOVERY_TIME.toSeconds()
-                        + " s later, as a multiple of that before the load. The requests are those to one Redis node, for each"
-                        + " completed call. The sockets and the anonymous memory are those of the sidecar under the load.",
+                        + " s after the callers start. Meanwhile, one more caller holds a different key. Then all callers are interrupted."
+                        + " The column \"afterwards\" shows the median latency of a single caller "
+                        + RECOVERY_TIME.toSeconds()
+                        + " s later, as a multiple of its latency before the load. The column \"requests\" counts the requests to one Redis node per"
+                        + " completed call. The last two columns show the sidecar's sockets and anonymous memory under load.",
                 List.of(
                         "contestant",
                         "keys",

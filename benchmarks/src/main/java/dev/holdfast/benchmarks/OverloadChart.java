@@ -57,7 +57,7 @@ record OverloadChart(List<Panel> panels) {
                 title,
                 load,
                 rows.stream()
-                        .filter(filter.and(row -> row.containsKey(work)))
+                        .filter(filter.and(row -> !row.getOrDefault(work, "").isEmpty()))
                         .map(row -> new Point(
                                 row.getOrDefault("contestant", ""),
                                 Integer.parseInt(row.getOrDefault(load, "")),
