@@ -9,6 +9,8 @@ import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.http.HttpRequest;
+import io.fabric8.kubernetes.client.http.Interceptor;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -30,6 +32,7 @@ class LeaderElectionTest {
     private Path directory;
 
     private final AtomicInteger requests = new AtomicInteger();
+    private final AtomicInteger connectionFailures = new AtomicInteger();
     private HttpServer server;
     private KubernetesClient client;
     private int answer = 503;
@@ -42,6 +45,12 @@ class LeaderElectionTest {
                         .withAutoConfigure(false)
                         .withMasterUrl("http://127.0.0.1:" + server.getAddress().getPort())
                         .build())
+                .withHttpClientBuilderConsumer(builder -> builder.addOrReplaceInterceptor("count", new Interceptor() {
+                    @Override
+                    public void afterConnectionFailure(HttpRequest request, Throwable failure) {
+                        connectionFailures.incrementAndGet();
+                    }
+                }))
                 .build();
     }
 
@@ -86,7 +95,7 @@ class LeaderElectionTest {
         server.stop(0);
         try (OperatorApp replica = replica()) {
             replica.start();
-            Thread.sleep(500); // Until the first request of the election has failed.
+            await().atMost(Duration.ofSeconds(30)).until(() -> connectionFailures.get() > 0);
             serve(address);
 
             await().atMost(Duration.ofSeconds(30)).until(() -> requests.get() > 0);

@@ -2,6 +2,7 @@ package dev.holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.client.Sidecar.Response;
@@ -257,9 +258,9 @@ class HoldfastTest {
             return CompletableFuture.completedFuture(new Held("id", 1, 0, Duration.ZERO, validFor, false));
         });
         try (Lease lease = holdfast.acquire("orders", "order-7", LONG).orElseThrow()) {
-            Thread.sleep(2500);
+            await().until(() -> lease.validFor().compareTo(LONG.dividedBy(2)) > 0);
 
-            assertThat(lease.isHeld()).isTrue();
+            assertThat(lease.refreshInterval(Duration.ZERO)).isGreaterThan(LONG.dividedBy(4));
             assertThat(renewals).hasValue(1);
         }
     }

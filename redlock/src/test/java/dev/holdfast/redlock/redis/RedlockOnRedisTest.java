@@ -12,6 +12,7 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -77,22 +78,25 @@ class RedlockOnRedisTest {
         assertThat(second.fencingToken()).isGreaterThan(first.fencingToken());
     }
 
+    /** The waiter's polls are switched off, so only the notification of the release can wake it. */
     @Test
     void releaseWakesTheWaiter() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
-        Redlock[] clients = {cluster.client("a"), cluster.client("b")};
-        Lease lease = acquired(acquireAsync(clients[0], lock, Duration.ofSeconds(5)));
-        long quickest = Long.MAX_VALUE;
-        for (int i = 1; i <= 6; i++) {
-            CompletableFuture<Acquisition> waiting = acquireAsync(clients[i % 2], lock, Duration.ofSeconds(10));
-            Thread.sleep(200);
-            long before = System.nanoTime();
+        Lease lease = acquired(acquireAsync(connected("a"), lock, Duration.ZERO));
+        DroppingEnvironment environment = new DroppingEnvironment();
+        try (Redlock waiter =
+                cluster.set().open("b", environment, RedlockObserver.NONE).start()) {
+            CompletableFuture<Acquisition> waiting = acquireAsync(waiter, lock, Duration.ofSeconds(30));
+            for (int node = 0; node < 3; node++) {
+                RedisProcess server = cluster.server(node);
+                await().until(() -> server.command("PUBSUB CHANNELS *payments*"), count -> !count.equals("*0"));
+            }
+            environment.dropTimersFrom(Duration.ofMillis(100));
+
             lease.release();
-            lease = acquired(waiting);
-            quickest = Math.min(quickest, System.nanoTime() - before);
+
+            assertThat(acquired(waiting).fencingToken()).isGreaterThan(lease.fencingToken());
         }
-        // Waiters also poll, but only every 560 ms or more. So the quickest of six hand-overs was not found by a poll.
-        assertThat(Duration.ofNanos(quickest)).isLessThan(Duration.ofMillis(50));
     }
 
     @Test
