@@ -69,28 +69,37 @@ class GapsPageTest {
     void textOfTheReadmeRepeatsThem() throws IOException {
         assertThat(Files.readString(Path.of("../README.md")))
                 .contains(
-                        worst("rollout") + " in a rollout",
-                        worst("drain") + " in a drain",
-                        worst("machine-lost") + " after the loss of the holder's Kubernetes node",
-                        "all pods of the cluster are deleted" + medians("all-pods"),
-                        "all Kubernetes nodes reboot" + medians("three-reboots"),
-                        "25 s before the reboot" + medians("redis-and-three-reboots"),
-                        "while other pods use all CPU" + medians("neighbors-replaced"));
+                        "resumes in " + comparison("crash"),
+                        "stops it for " + comparison("no-api-server"),
+                        "a rollout" + row("rollout"),
+                        "the leader crashes" + row("crash"),
+                        "Kubernetes node is lost" + row("machine-lost"),
+                        "a minute without the API server" + row("no-api-server"),
+                        "all pods of the cluster are deleted" + row("all-pods"),
+                        "while other pods use all CPU" + row("neighbors-replaced"),
+                        "reboot 25 s later" + row("redis-and-three-reboots"));
     }
 
-    private String worst(String event) {
-        return String.format(
-                Locale.ROOT,
-                "%.1f s",
-                gapResults.gap(event, GapResults.HOLDFAST).orElseThrow().worst());
+    private String comparison(String event) {
+        return format(median(event, GapResults.HOLDFAST)) + ", against " + format(median(event, GapResults.CLIENT_GO));
     }
 
-    private String medians(String event) {
-        return String.format(
-                Locale.ROOT,
-                " | %.0f s | %.0f s |",
-                gapResults.gap(event, GapResults.CLIENT_GO).orElseThrow().median(),
-                gapResults.gap(event, GapResults.HOLDFAST).orElseThrow().median());
+    /** The cells of an event's row, with the shorter gap in bold. */
+    private String row(String event) {
+        double holdfast = median(event, GapResults.HOLDFAST);
+        double clientGo = median(event, GapResults.CLIENT_GO);
+        return holdfast < clientGo
+                ? " | **%s** | %s |".formatted(format(holdfast), format(clientGo))
+                : " | %s | **%s** |".formatted(format(holdfast), format(clientGo));
+    }
+
+    private double median(String event, String contestant) {
+        return gapResults.gap(event, contestant).orElseThrow().median();
+    }
+
+    private static String format(double seconds) {
+        return String.format(Locale.ROOT, seconds < 10 ? "%.1f s" : "%.0f s", seconds)
+                .replace(".0 s", " s");
     }
 
     private static void assertIsWritten(Path file, String text) throws IOException {
