@@ -102,16 +102,16 @@ record GapResults(Map<String, List<Run>> events) {
 
     /** Markdown for the manual, with a line for each event. */
     String table() {
-        return "| event | runs | %s | Holdfast's bound |\n|---|---|---|%s\n%s\nMeasured on %s.\n"
+        return "| event | runs | %s | Holdfast's bound |\n|---|---|---|%s\n%s\nMeasured with %s.\n"
                 .formatted(
                         String.join(" | ", CONTESTANTS),
                         "---|".repeat(CONTESTANTS.size()),
                         events.keySet().stream().map(this::line).collect(joining()),
                         events.values().stream()
                                 .flatMap(List::stream)
-                                .map(run -> run.cell("setting"))
+                                .map(run -> run.cell("setting").replaceFirst("^[-0-9]+ with ", ""))
                                 .distinct()
-                                .collect(joining(", and on ")));
+                                .collect(joining(", and with ")));
     }
 
     private String line(String event) {
