@@ -1,12 +1,16 @@
 package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.CommandResult;
+import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -15,7 +19,14 @@ import org.junit.jupiter.api.condition.OS;
 @EnabledOnOs(OS.LINUX)
 class SlicesTest {
 
-    private static final String SHARDS = "redlock/src/main/java/dev/holdfast/redlock/election/ShardMembership.java";
+    private static final String WORKERS = "sidecar/src/main/java/dev/holdfast/sidecar/workers/WorkerCoordinator.java";
+    private static final String JAVA_CLIENT = "clients/java/src/main/java/dev/holdfast/client/";
+
+    /** What users run. Pages, tests, test data and the tools of a build are not part of it. */
+    private static final Pattern PRODUCT =
+            Pattern.compile("(?!benchmarks/|e2e/)(?!.*([.]md|_test[.]go|/package-info[.]java)$)"
+                    + "(?!.*/(tests?|testdata)/)(holdfast|crds/[^/]*[.]yml|(helm|examples|.*/src/(main|image)"
+                    + "|clients/(go|python|node|kubectl|controller-runtime))/.*)");
 
     private static CommandLine slice(String... arguments) {
         return CommandLine.of(Project.ROOT.resolve(".ci/slice").toString()).with(arguments);
@@ -28,10 +39,51 @@ class SlicesTest {
         return List.of(output.strip().lines().toList().getLast().split(",", -1));
     }
 
+    /** The lines that the lookup in .ci/slice-map prints for these paths. */
+    private static List<String> lookUp(List<String> paths, String... options) {
+        return CommandLine.of("awk")
+                .with(options)
+                .with("-f", Project.ROOT + "/.ci/slice-map.awk", Project.ROOT + "/.ci/slice-map", "-")
+                .input(String.join("\n", paths))
+                .output()
+                .lines()
+                .toList();
+    }
+
+    private static List<String> withoutSlices(List<String> paths) {
+        List<String> missing = new ArrayList<>(paths);
+        lookUp(paths).forEach(line -> missing.remove(line.substring(0, line.indexOf('\t'))));
+        return missing;
+    }
+
+    /** The files of the project, including those that are not committed yet. */
+    private static List<String> files() {
+        assumeTrue(Files.exists(Project.ROOT.resolve(".git")), "needs a Git checkout");
+        return CommandLine.of("git", "-C", Project.ROOT.toString(), "ls-files", "-co", "--exclude-standard")
+                .output()
+                .lines()
+                .toList();
+    }
+
     @Test
-    void sliceThatMostPathsTouchComesFirstWhateverTheCommit() {
+    void mostSpecificSliceComesFirstWhateverTheCommit() {
         for (int rotation : List.of(0, 7, 19)) {
-            assertThat(chosen(rotation, SHARDS, "docs/shards.md")).first().isEqualTo("shards");
+            assertThat(chosen(rotation, WORKERS)).first().isEqualTo("workers");
+            assertThat(chosen(rotation, JAVA_CLIENT + "KeyQueues.java")).first().isEqualTo("keys");
+        }
+    }
+
+    @Test
+    void firstChoiceOfOneFileComesBeforeTheSecondChoiceOfMany() {
+        assertThat(chosen(0, JAVA_CLIENT + "KeyQueues.java", JAVA_CLIENT + "KeyCall.java", WORKERS))
+                .containsExactly("keys", "workers");
+    }
+
+    @Test
+    void touchedSlicesFillTheTimeBeforeAnyOthers() {
+        for (int rotation : List.of(0, 7, 19)) {
+            assertThat(chosen(rotation, "clients/controller-runtime/manager.go"))
+                    .startsWith("controllers", "migration");
         }
     }
 
@@ -44,9 +96,8 @@ class SlicesTest {
 
     @Test
     void touchedSlicesThatDoNotFitAreNamed() {
-        assertThat(slice("--choose", "0").input("contract/pom.xml").run().output())
-                .containsPattern(
-                        "also run HOLDFAST_CI_SLICE=format-4,format-5,last-release,older-formats,sidecar .*\nformat-3\n");
+        assertThat(slice("--choose", "0").input(WORKERS).run().output())
+                .contains("also run HOLDFAST_CI_SLICE=shards,sidecar .ci/run --slices-only");
     }
 
     @Test
@@ -68,21 +119,47 @@ class SlicesTest {
     }
 
     @Test
-    void everyPatternMatchesAFileAndAllCodeOfTheProductTouchesASlice() {
-        List<String> files = Project.files(Project.ROOT, ".*").stream()
-                .map(file -> Project.ROOT.relativize(file).toString())
-                .filter(file -> !file.matches("(.*/)?(target|node_modules|\\.git)/.*"))
-                .toList();
-        List<Pattern> patterns = Slice.all().stream()
-                .flatMap(slice -> slice.paths().stream())
-                .map(pattern -> Pattern.compile(pattern, Pattern.CASE_INSENSITIVE))
-                .toList();
+    void everyFileOfTheProductHasSlices() {
+        List<String> product =
+                files().stream().filter(PRODUCT.asMatchPredicate()).toList();
 
-        assertThat(patterns).allMatch(pattern -> files.stream().anyMatch(pattern.asPredicate()));
-        assertThat(files)
-                .filteredOn(file -> file.matches("(?!benchmarks/|e2e/)(.*/src/main|clients/[^/]+|helm)/.*"))
-                .allMatch(file -> patterns.stream()
-                        .anyMatch(pattern -> pattern.matcher(file).find()));
+        assertThat(product).contains(WORKERS, "clients/go/queue.go", "helm/holdfast/values.yaml");
+        assertThat(withoutSlices(product))
+                .as("files without slices; add them to .ci/slice-map")
+                .isEmpty();
+    }
+
+    @Test
+    void newFileInAFolderWithSeveralFeaturesHasNoSlices() {
+        List<String> added = List.of(
+                JAVA_CLIENT + "Added.java",
+                "clients/go/added.go",
+                "redlock/src/main/java/dev/holdfast/redlock/Added.java",
+                "sidecar/src/main/java/dev/holdfast/sidecar/added/Added.java");
+
+        assertThat(withoutSlices(added)).isEqualTo(added);
+    }
+
+    @Test
+    void everyPatternAppliesToAFileAndEverySliceTestsOne() {
+        List<String> files = files();
+
+        assertThat(lookUp(files, "-v", "unused=1"))
+                .as("patterns in .ci/slice-map that apply to no file")
+                .isEmpty();
+        assertThat(lookUp(files).stream()
+                        .flatMap(line ->
+                                Stream.of(line.substring(line.indexOf('\t') + 1).split(",")))
+                        .distinct())
+                .hasSameElementsAs(Slice.all().stream().map(Slice::name).toList());
+    }
+
+    @Test
+    void campaignRunsOnlyIfItIsSelected() {
+        assertThat(slice("none").output().strip().split("\\|"))
+                .hasSize(Slice.all().size() + 2);
+        assertThat(slice("all").output()).contains("campaign");
+        assertThat(slice("campaign").output()).doesNotContain("campaign").contains("slice-keys");
     }
 
     @Test
