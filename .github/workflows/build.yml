@@ -12,7 +12,37 @@ permissions:
   contents: read
 
 jobs:
-  build:
+  # Lists the jobs of the matrix below: "none" for the base checks, and one job for each slice of the slow tests.
+  # A change gets all slices that it touches. A release gets all slices, and the nightly run also gets the campaign.
+  plan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      slices: ${{ steps.plan.outputs.slices }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0
+      - id: plan
+        env:
+          HOLDFAST_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        run: |
+          if [[ $GITHUB_EVENT_NAME == schedule ]]; then
+            slices=campaign,$(.ci/slice --all)
+          elif [[ $GITHUB_REF_TYPE == tag ]]; then
+            slices=$(.ci/slice --all)
+          else
+            slices=$(.ci/slice --touched)
+          fi
+          echo "slices=$(jq -cn --arg slices "$slices" '["none"] + ($slices | split(","))')" >>"$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.slice == 'none' && 'base checks' || matrix.slice }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        slice: ${{ fromJSON(needs.plan.outputs.slices) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -30,11 +60,23 @@ jobs:
           cache: false
       # MariaDB's package would remove the runner's MySQL later. Without that one, .ci/programs takes MySQL from conda-forge.
       - run: sudo apt-get purge --yes 'mysql-server*'
-      # The cluster needs root. A release runs all slices, and any other change chooses some by its paths.
-      - run: sudo --preserve-env=CI,HOLDFAST_CI_BASE,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run
+      # The cluster needs root.
+      - run: sudo --preserve-env=CI,HOLDFAST_CI_NIGHTLY,HOLDFAST_CI_SLICE,JAVA_HOME env "PATH=$PATH:$CONDA/condabin" .ci/run ${OPTION:+"$OPTION"}
         env:
-          HOLDFAST_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-          HOLDFAST_CI_SLICE: ${{ github.event_name == 'schedule' && 'everything' || github.ref_type == 'tag' && 'all' || '' }}
+          HOLDFAST_CI_NIGHTLY: ${{ github.event_name == 'schedule' && 'true' || '' }}
+          HOLDFAST_CI_SLICE: ${{ matrix.slice }}
+          OPTION: ${{ matrix.slice != 'none' && '--slices-only' || '' }}
+
+  # The matrix differs between changes, so a branch protection rule requires this job instead.
+  build:
+    needs: test
+    if: always()
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - run: '[[ $RESULT == success ]]'
+        env:
+          RESULT: ${{ needs.test.result }}
 
   # Without root, the gate starts K3s with Testcontainers. These classes need only one machine.
   k3s:
