@@ -9,8 +9,6 @@ import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
-import io.fabric8.kubernetes.client.http.HttpRequest;
-import io.fabric8.kubernetes.client.http.Interceptor;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -28,11 +26,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The API server is overloaded, not ready, unreachable, or refuses this replica. */
 class LeaderElectionTest {
 
+    /** Makes the server close each connection without a response. */
+    private static final int NO_RESPONSE = 0;
+
     @TempDir
     private Path directory;
 
     private final AtomicInteger requests = new AtomicInteger();
-    private final AtomicInteger connectionFailures = new AtomicInteger();
     private HttpServer server;
     private KubernetesClient client;
     private int answer = 503;
@@ -45,12 +45,6 @@ class LeaderElectionTest {
                         .withAutoConfigure(false)
                         .withMasterUrl("http://127.0.0.1:" + server.getAddress().getPort())
                         .build())
-                .withHttpClientBuilderConsumer(builder -> builder.addOrReplaceInterceptor("count", new Interceptor() {
-                    @Override
-                    public void afterConnectionFailure(HttpRequest request, Throwable failure) {
-                        connectionFailures.incrementAndGet();
-                    }
-                }))
                 .build();
     }
 
@@ -58,7 +52,9 @@ class LeaderElectionTest {
         server = HttpServer.create(address, 0);
         server.createContext("/", call -> {
             requests.incrementAndGet();
-            call.sendResponseHeaders(answer, -1);
+            if (answer != NO_RESPONSE) {
+                call.sendResponseHeaders(answer, -1);
+            }
             call.close();
         });
         server.start();
@@ -95,10 +91,11 @@ class LeaderElectionTest {
         server.stop(0);
         try (OperatorApp replica = replica()) {
             replica.start();
-            await().atMost(Duration.ofSeconds(30)).until(() -> connectionFailures.get() > 0);
+            answer = NO_RESPONSE;
             serve(address);
 
-            await().atMost(Duration.ofSeconds(30)).until(() -> requests.get() > 0);
+            // The HTTP client may repeat a request once by itself, so only the third one proves a retry.
+            await().atMost(Duration.ofSeconds(30)).until(() -> requests.get() > 2);
         }
     }
 
