@@ -7,13 +7,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>note</em> is the
+ * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>description</em> is the
  * text that a cluster's operator publishes about a lock for the other clusters.
  *
  * @param localClusterExclusionReason why this cluster may not use the node set, if it may not
- * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
+ * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its description of the lock
  *     before {@code lockNotesByOtherCluster} were read
- * @param lockNotesByOtherCluster the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
+ * @param lockNotesByOtherCluster the latest description of the lock from each other cluster, however old, or an empty string if it has none. A
  *     cluster that has never reported is absent
  * @param unresponsiveClusters the other clusters without a recent report
  * @param pausingClusters the clusters that were pausing the lock when a quorum of nodes last responded

@@ -50,9 +50,9 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile boolean stopped;
 
     /**
-     * This cluster's note on each lock, by lock name. A note is a short text about a lock for the other clusters. It
+     * This cluster's description of each lock, by lock name. A description is a short text for the other clusters. It
      * appears here only if a quorum of Redis nodes had stored it before {@link #otherClusterReports} was read. So if
-     * two clusters both wait until their note is in this map, at least one of them sees the other's note.
+     * two clusters both wait until their description is in this map, at least one of them sees the other's.
      */
     private volatile Map<String, String> publishedNotesByLock = Map.of();
 
@@ -127,7 +127,7 @@ final class SharedSetWatch implements AutoCloseable {
             dependencies.set.get().ifPresent(this::pollAndReportErrors);
             for (var set = dependencies.set.get(); set.isPresent() && !stopped; set = dependencies.set.get()) {
                 pollAndReportErrors(set.get());
-                // Poll faster until this cluster's notes on its locks are visible to the other clusters, because a new
+                // Poll faster until this cluster's lock descriptions are visible to the other clusters, because a new
                 // lock cannot be used before that.
                 Thread.sleep(
                         publishedNotesByLock.keySet().containsAll(lastWrittenNotesByLock.keySet())

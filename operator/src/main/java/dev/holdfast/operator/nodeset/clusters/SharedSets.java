@@ -56,8 +56,8 @@ public final class SharedSets implements AutoCloseable {
         Set<String> lockNamesOn(RedisNodeSet set);
 
         /**
-         * Returns a note for each lock in the set's namespace, by lock name. A note is a short text that describes the
-         * lock to the other clusters. A note must not contain spaces.
+         * Returns a description of each lock in the set's namespace, by lock name. It is a short text that describes the
+         * lock to the other clusters. It must not contain spaces.
          */
         Map<String, String> notesToPublish(RedisNodeSet set);
 
@@ -149,7 +149,7 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Returns the descriptions (notes) that other clusters have published in Redis for their lock of this name. In this
+     * Returns the descriptions that other clusters have published in Redis for their lock of this name. In this
      * cluster, the lock may use a different node set.
      */
     public Stream<String> otherClusterNotes(RedisNodeSet set, String lock) {
@@ -157,7 +157,7 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Returns the description (note) that this cluster has published for a lock. Empty unless the other clusters could
+     * Returns the description that this cluster has published for a lock. Empty unless the other clusters could
      * already see it when {@link #otherClusterNotes} was last read from Redis.
      */
     public Optional<String> publishedNote(RedisNodeSet set, String lock) {

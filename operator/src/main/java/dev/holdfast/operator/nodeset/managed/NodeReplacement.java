@@ -118,8 +118,9 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                     && ReplacementPlan.NodeUpdateState.of(set, ReplacementPlan.VoteState.NOT_VOTING)
                             .isOutdated()) {
                 // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
-                // passwords. Make it not Ready. Otherwise it would be replaced only once the other nodes have joined
-                // the quorum.
+                // passwords, so the operator cannot reach it. The replacement plan assumes that an unreachable but
+                // Ready node may still vote, and replaces it only once the updated nodes have joined the quorum.
+                // Make it not Ready, so that it counts as not voting and is replaced first.
                 setReadinessGate(set, false);
             }
             State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
