@@ -29,9 +29,9 @@ final class ShardBackOff {
     private static final long PEER_HEAD_START_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long another pod must have been sharing the shards before this pod's failure, for its health to prove that
-     * the failure is local. A pod that joined later may be healthy only because it missed an outage that affects all
-     * pods.
+     * How long before this pod's failure another pod must have joined the shard roster to rule out a general outage.
+     * If such a pod is healthy, the failure is local to this pod. A pod that joined later proves nothing: it may be
+     * healthy only because it missed an outage that affects all pods.
      */
     private static final long MIN_HEALTHY_PEER_MEMBERSHIP_NANOS =
             Duration.ofSeconds(10).toNanos();
