@@ -59,8 +59,8 @@ type apiServerMonitor struct {
 
 	initialOutageTimeout, maxInformerBackoff time.Duration
 
-	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitDisqualifyingOutage
-	// runs at a time.
+	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and
+	// awaitOutageRequiringResignation runs at a time.
 	outageTimeout time.Duration // how long a leader tolerates an unusable API server
 	// resignedWithStandbyUnknown is set when this pod resigns although the sidecar cannot report whether a standby
 	// waits.
@@ -151,8 +151,8 @@ func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 	return err == nil
 }
 
-// recoverySignal returns a channel that is closed when the current outage ends, or nil if there is no outage.
-func (a *apiServerMonitor) recoverySignal() <-chan struct{} {
+// outageEndedChannel returns a channel that is closed when the current outage ends, or nil if there is no outage.
+func (a *apiServerMonitor) outageEndedChannel() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.downSince.IsZero() {
@@ -194,9 +194,9 @@ func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
 	}
 }
 
-// awaitDisqualifyingOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or
-// until ctx is cancelled. The channel leading is closed once this pod is the leader.
-func (a *apiServerMonitor) awaitDisqualifyingOutage(ctx context.Context, leading <-chan struct{}) {
+// awaitOutageRequiringResignation blocks until an API server outage requires this pod to resign or to stop campaigning,
+// or until ctx is cancelled. The channel leading is closed once this pod is the leader.
+func (a *apiServerMonitor) awaitOutageRequiringResignation(ctx context.Context, leading <-chan struct{}) {
 	// When an outage that affects all pods ends, a standby may notice before the leader does. To avoid a needless
 	// hand-over, resign only if a probe still fails after a standby was seen.
 	sawStandby := false

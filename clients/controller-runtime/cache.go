@@ -42,7 +42,7 @@ func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cach
 	if err != nil {
 		return nil, err
 	}
-	return interceptingInformer{informer, func(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+	return addHandlerInterceptingInformer{informer, func(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 		registration, err := informer.AddEventHandlerWithOptions(handler, options)
 		if err == nil {
 			context.AfterFunc(c.termCtx, func() { _ = informer.RemoveEventHandler(registration) })
@@ -51,20 +51,20 @@ func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cach
 	}}, nil
 }
 
-// An interceptingInformer is an informer that routes all AddEventHandler variants through addHandler.
-type interceptingInformer struct {
+// An addHandlerInterceptingInformer is an informer that routes all AddEventHandler variants through addHandler.
+type addHandlerInterceptingInformer struct {
 	cache.Informer
 	addHandler func(toolscache.ResourceEventHandler, toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error)
 }
 
-func (i interceptingInformer) AddEventHandler(handler toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
+func (i addHandlerInterceptingInformer) AddEventHandler(handler toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
 	return i.addHandler(handler, toolscache.HandlerOptions{})
 }
 
-func (i interceptingInformer) AddEventHandlerWithResyncPeriod(handler toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
+func (i addHandlerInterceptingInformer) AddEventHandlerWithResyncPeriod(handler toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
 	return i.addHandler(handler, toolscache.HandlerOptions{ResyncPeriod: &period})
 }
 
-func (i interceptingInformer) AddEventHandlerWithOptions(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+func (i addHandlerInterceptingInformer) AddEventHandlerWithOptions(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 	return i.addHandler(handler, options)
 }

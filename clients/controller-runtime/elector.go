@@ -59,7 +59,7 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	defer watching.Wait()
 	defer cancelCampaign()
 	goInGroup(&watching, func() {
-		e.api.awaitDisqualifyingOutage(ctx, t.leadingPhase.started)
+		e.api.awaitOutageRequiringResignation(ctx, t.leadingPhase.started)
 		cancelCampaign()
 	})
 	result := make(chan error, 2)

@@ -142,7 +142,7 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 		attempt, cancelCampaign := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
 		goInGroup(&watching, func() {
-			m.api.awaitDisqualifyingOutage(attempt, m.elected)
+			m.api.awaitOutageRequiringResignation(attempt, m.elected)
 			cancelCampaign(errAPIServerUnusable)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {

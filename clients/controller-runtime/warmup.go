@@ -77,7 +77,7 @@ func (c warmUpCache) GetInformer(ctx context.Context, kind client.Object, option
 	if err != nil {
 		return nil, err
 	}
-	return interceptingInformer{informer, func(_ toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+	return addHandlerInterceptingInformer{informer, func(_ toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 		return informer.AddEventHandlerWithOptions(toolscache.ResourceEventHandlerFuncs{}, options)
 	}}, nil
 }

@@ -28,7 +28,7 @@ func (w watchRetryTransport) RoundTrip(request *http.Request) (*http.Response, e
 	}
 	if err == nil && response.StatusCode == http.StatusOK {
 		w.onWatchOpened(*request.URL)
-	} else if recovered := w.api.recoverySignal(); recovered != nil {
+	} else if recovered := w.api.outageEndedChannel(); recovered != nil {
 		if err == nil {
 			_ = response.Body.Close()
 		}
