@@ -22,7 +22,7 @@ func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyReque
 	}
 	timeout := clock.Now() - k.startedAt + time.Until(deadline)
 	limit := timeout / 4 * 3
-	if timeout > 0 && o.completedAt-k.startedAt > limit && (k.maxWait > limit || k.watchesHolder()) {
+	if timeout > 0 && o.completedAt-k.startedAt > limit && (k.maxWait > limit || k.waitsOnlyForRenewalOrRelease()) {
 		c.deadlineWarningOnce.Do(func() {
 			slog.Warn("calls time out because they wait for a busy key until just before their context's deadline; pass a Wait that leaves time for the work, such as half of the time until the deadline",
 				"lock", k.name, "wait", k.maxWait, "timeout", timeout.Round(time.Millisecond))

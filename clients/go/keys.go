@@ -238,8 +238,9 @@ func (k keyRequest) keyCount() int {
 	return min(max(len(k.Keys), 1), maxKeysPerCall)
 }
 
-// watchesHolder reports whether the call has no Wait, and so waits only until the key's holder renews or releases it.
-func (k keyRequest) watchesHolder() bool {
+// waitsOnlyForRenewalOrRelease reports whether the call has no Wait, and so waits only until the key's holder renews or
+// releases it.
+func (k keyRequest) waitsOnlyForRenewalOrRelease() bool {
 	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaitingRequest
 }
 
@@ -292,7 +293,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 		if isResponseMissing && k.isTryWithKey {
 			r, err = c.sendWithLivenessChecks(ctx, 0, k)
 		} else if isResponseMissing {
-			r, err = c.recoverLease(ctx, k)
+			r, err = c.fetchLeaseAfterLostResponse(ctx, k)
 		} else {
 			left := min(max(k.maxWait-(clock.Now()-k.startedAt), 0), maxRequestWait)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
@@ -300,7 +301,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			case k.isTryWithKey:
 			case k.isNonWaitingRequest:
 				k.Wait, left = "0ms", 0
-			case k.watchesHolder():
+			case k.waitsOnlyForRenewalOrRelease():
 				k.WaitFor = "vanished"
 			default:
 				k.Wait = strconv.FormatInt(left.Milliseconds(), 10) + "ms"
@@ -337,10 +338,10 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 	return nil, response{}, context.Cause(ctx)
 }
 
-// recoverLease fetches the lease of a request whose response was lost, without waiting for the key again. It first
-// resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the original request,
-// which the sidecar then answers immediately.
-func (c *Client) recoverLease(ctx context.Context, k keyRequest) (response, error) {
+// fetchLeaseAfterLostResponse fetches the lease of a request whose response was lost, without waiting for the key
+// again. It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the
+// original request, which the sidecar then answers immediately.
+func (c *Client) fetchLeaseAfterLostResponse(ctx context.Context, k keyRequest) (response, error) {
 	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWait())
 	if r.isDuplicateRequest() {
 		return c.sendWithLivenessChecks(ctx, 0, k)

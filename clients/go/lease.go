@@ -69,9 +69,9 @@ type term struct {
 	isReleased bool
 }
 
-// overrunGracePeriod is how long work may keep running after its validity has expired before a warning is logged. After
-// a process pause, the lease has already expired when the work first has a chance to notice.
-const overrunGracePeriod = time.Second
+// workAfterExpiryWarningDelay is how long work may keep running after its validity has expired before a warning is
+// logged. After a process pause, the lease has already expired when the work first has a chance to notice.
+const workAfterExpiryWarningDelay = time.Second
 
 var (
 	errReleased    = fmt.Errorf("%w: its work has ended", ErrLost)
@@ -122,7 +122,7 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 func (t *term) scheduleExpiryCheckLocked() {
 	left := t.workTimeLeftLocked()
 	delay := left - t.maxValidity/2
-	if t.accumulatedStall = t.totalStallLocked(); delay > 0 {
+	if t.accumulatedStall = t.totalProcessStallTimeLocked(); delay > 0 {
 		t.accumulatedStall = 0
 	} else {
 		delay = min(left, t.maxValidity/20)
@@ -131,8 +131,8 @@ func (t *term) scheduleExpiryCheckLocked() {
 	t.expiryTimer.Reset(delay)
 }
 
-// totalStallLocked returns how long this process has been stalled since renewals became overdue.
-func (t *term) totalStallLocked() time.Duration {
+// totalProcessStallTimeLocked returns how long this process has been stalled since renewals became overdue.
+func (t *term) totalProcessStallTimeLocked() time.Duration {
 	return t.accumulatedStall + max(0, clock.Now()-t.timerDueAt)
 }
 
@@ -149,19 +149,19 @@ func (t *term) markLostLocked(reason error) {
 	if t.lossErr == nil {
 		t.lossErr = reason
 		t.cancel(reason)
-		t.scheduleOverrunWarningLocked()
+		t.scheduleWorkAfterExpiryWarningLocked()
 	}
 }
 
-// scheduleOverrunWarningLocked logs a warning if the term is still not released shortly after its validity has expired.
-// The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
-func (t *term) scheduleOverrunWarningLocked() {
+// scheduleWorkAfterExpiryWarningLocked logs a warning if the term is still not released shortly after its validity has
+// expired. The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
+func (t *term) scheduleWorkAfterExpiryWarningLocked() {
 	left := t.deadline - clock.Now()
-	t.overrunWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), overrunGracePeriod), func() {
+	t.overrunWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workAfterExpiryWarningDelay), func() {
 		t.mu.Lock()
 		isReleased := t.isReleased
 		if !isReleased && left > 0 {
-			t.scheduleOverrunWarningLocked()
+			t.scheduleWorkAfterExpiryWarningLocked()
 		}
 		t.mu.Unlock()
 		if !isReleased && left <= 0 {
@@ -182,7 +182,7 @@ func (t *term) checkLocked() error {
 	if t.lossErr != nil || t.workTimeLeftLocked() > 0 {
 		return t.lossErr
 	}
-	if stall := t.totalStallLocked(); stall > t.maxValidity/4 {
+	if stall := t.totalProcessStallTimeLocked(); stall > t.maxValidity/4 {
 		t.markLostLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
 	} else {
 		t.markLostLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// batchDelay is how long the batcher collects polls before it sends them. Workers whose polls are due at the same time
-// all wake up within this delay.
-const batchDelay = 5 * time.Millisecond
+// pollBatchingDelay is how long the batcher collects polls before it sends them. Workers whose polls are due at the
+// same time all wake up within this delay.
+const pollBatchingDelay = 5 * time.Millisecond
 
 // A pollBatcher combines the polls of all Lead calls that this process makes to one sidecar. Batching starts with the
 // second concurrent call. The workers then share one event stream and send their polls in shared requests, because an
@@ -140,7 +140,7 @@ func (p *pollBatcher) enqueueLocked(poll *batchedPoll) {
 // fewer and larger requests.
 func (p *pollBatcher) sendLoop() {
 	for hasMore := true; hasMore; {
-		time.Sleep(batchDelay)
+		time.Sleep(pollBatchingDelay)
 		batchers.Lock()
 		polls := p.pending
 		p.pending = nil

@@ -122,7 +122,7 @@ type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
 	call := func() (o callOutcome) {
 		if o.err = c.reserveKeys(ctx, k); o.err == nil {
-			if o.term, o.response, o.err = c.sendWithProbe(ctx, k, send); o.err != nil {
+			if o.term, o.response, o.err = c.sendNonWaitingFirstIfBusy(ctx, k, send); o.err != nil {
 				c.freeKeys(k.keyCount())
 			}
 		}
@@ -136,7 +136,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	// leaves, and this keeps its last refusal available while any call for these keys is in progress.
 	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
-	defer func() { result = c.trackGrants(finalQueue, k, result) }()
+	defer func() { result = c.recordKeyGrantTime(finalQueue, k, result) }()
 	if o, hasOutcome := c.waitInQueues(ctx, k, call); hasOutcome {
 		return o
 	}
@@ -148,19 +148,19 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 		return callOutcome{err: overloadError(ctx)}
 	}
 	defer finalQueue.releasePermit()
-	if refusal, _ := c.lastOutcomes(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
+	if refusal, _ := c.lastRefusalAndFailure(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
 		return refusal
 	}
 	k.isNonWaitingRequest = true
 	return c.recordOutcome(ctx, finalQueue, call())
 }
 
-// sendWithProbe sends the call's acquire request. If many calls are in flight, it first sends a probe, which is an
-// acquire request that does not wait. It sends the waiting request only if the key turns out to be held.
+// sendNonWaitingFirstIfBusy sends the call's acquire request. If many calls are in flight, it first sends a probe,
+// which is an acquire request that does not wait. It sends the waiting request only if the key turns out to be held.
 //
 // The number of concurrent probes is limited, so that renewals and releases never queue behind many acquisitions.
 // Waiting requests are not limited here, because they cost the sidecar almost nothing.
-func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
+func (c *callLimiter) sendNonWaitingFirstIfBusy(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
 	defer c.callsInFlight.Add(-1)
 	if c.callsInFlight.Add(1) <= maxCallsInFlightWithoutProbe || k.isTryWithKey || k.holdsOtherKey {
 		return send(ctx, k)
@@ -186,7 +186,7 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
 		kind, keys = kindMultiKey, k.Keys // The keys are sorted, so multi-key calls cannot deadlock on permits.
-	} else if k.watchesHolder() {
+	} else if k.waitsOnlyForRenewalOrRelease() {
 		kind, deadline = kindWatchHolder, forever
 	}
 	var q *keyQueue
@@ -198,13 +198,13 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 		}
 		defer q.releasePermit()
 	}
-	if !k.watchesHolder() {
+	if !k.waitsOnlyForRenewalOrRelease() {
 		return call(), true
 	}
 	// A call without the Wait option has no deadline in the queue. Instead it uses the results of the calls ahead of
 	// it. A refusal since this call began shows that the holder is alive. A failure after this call's retry deadline
 	// shows that the sidecar has been unavailable for too long.
-	refusal, failure := c.lastOutcomes(q)
+	refusal, failure := c.lastRefusalAndFailure(q)
 	if refusal.err != nil && refusal.completedAt >= k.startedAt {
 		return callOutcome{}, false
 	} else if failure.err != nil && failure.completedAt >= k.retryDeadline() {
@@ -226,7 +226,7 @@ func (c *callLimiter) join(id queueID) *keyQueue {
 	hasRoom := c.sharedPermitsInUse < maxSharedPermits-multiKeyOnlyPermits || (id.kind == kindMultiKey && c.sharedPermitsInUse < maxSharedPermits)
 	if q.callCount++; q.callCount > 1+q.borrowedSharedPermits && q.borrowablePermits > 0 && hasRoom {
 		c.sharedPermitsInUse++
-		q.addSharedPermitLocked()
+		q.borrowSharedPermitLocked()
 	}
 	return q
 }
@@ -241,15 +241,15 @@ func (c *callLimiter) leave(q *keyQueue) {
 	}
 }
 
-func (c *callLimiter) lastOutcomes(q *keyQueue) (refusal, failure callOutcome) {
+func (c *callLimiter) lastRefusalAndFailure(q *keyQueue) (refusal, failure callOutcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return q.lastRefusal, q.lastFailure
 }
 
-// trackGrants records the time of a successful call in the queue, and returns the outcome with completedAt and
+// recordKeyGrantTime records the time of a successful call in the queue, and returns the outcome with completedAt and
 // keyGrantedDuringWait set.
-func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
+func (c *callLimiter) recordKeyGrantTime(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if o.completedAt = clock.Now(); o.err == nil {
@@ -281,8 +281,9 @@ func newKeyQueue(id queueID) *keyQueue {
 	return q
 }
 
-// addSharedPermitLocked lets one more call of this queue go to the sidecar, by borrowing a permit from the shared pool.
-func (q *keyQueue) addSharedPermitLocked() {
+// borrowSharedPermitLocked lets one more call of this queue go to the sidecar, by borrowing a permit from the shared
+// pool.
+func (q *keyQueue) borrowSharedPermitLocked() {
 	q.borrowedSharedPermits++
 	q.borrowablePermits--
 	<-q.takenPermits
@@ -374,19 +375,20 @@ func (c *callLimiter) grantFirstReservationLocked(waiting *list.List, limit int)
 // trackCancellation runs cancelRequest in the background, and counts it and its keys until it returns. A cancellation
 // costs the sidecar more than an acquisition, so too many pending ones hold up further calls.
 func (c *callLimiter) trackCancellation(keys int, cancelRequest func()) {
-	c.adjustCounts(keys, 1)
+	c.adjustKeyAndCancellationCounts(keys, 1)
 	go func() {
-		defer c.adjustCounts(-keys, -1)
+		defer c.adjustKeyAndCancellationCounts(-keys, -1)
 		cancelRequest()
 	}()
 }
 
 func (c *callLimiter) freeKeys(keys int) {
-	c.adjustCounts(-keys, 0)
+	c.adjustKeyAndCancellationCounts(-keys, 0)
 }
 
-// adjustCounts adds to keysInUse and pendingCancellationCount, and grants the waiting reservations that now fit.
-func (c *callLimiter) adjustCounts(keys, pendingCancellationCount int) {
+// adjustKeyAndCancellationCounts adds to keysInUse and pendingCancellationCount, and grants the waiting reservations
+// that now fit.
+func (c *callLimiter) adjustKeyAndCancellationCounts(keys, pendingCancellationCount int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.keysInUse += keys

@@ -154,13 +154,13 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 			s.state.WasKilled = false
 			r = s.runProgram(ctx, lease)
 		}
-		s.copyStateToReport()
+		s.copyLastRunOutcomeToReport()
 		if s.keepFor != nil && (r == nil || r.code != 0 || r.isInterrupted || r.isPodTerminating) {
 			return errJobIncomplete
 		}
 		return nil
 	}
-	s.copyStateToReport()
+	s.copyLastRunOutcomeToReport()
 	switch {
 	case s.key == "":
 		err = holdfast.New().Lead(ctx, s.lock, work)
@@ -178,8 +178,9 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	return r, err
 }
 
-// copyStateToReport copies the saved outcome of the last run to the report that the client sends to the sidecar.
-func (s *supervisor) copyStateToReport() {
+// copyLastRunOutcomeToReport copies the saved outcome of the last run to the report that the client sends to the
+// sidecar.
+func (s *supervisor) copyLastRunOutcomeToReport() {
 	s.report.WasKilled.Store(s.state.WasKilled)
 	s.report.LastStartFailed.Store(s.state.HasFailed)
 }
@@ -280,7 +281,7 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 			continue
 		}
 		if s.state.IsStarting && !schedule.isStopping && clock.Now()-s.state.StartedAt >= startupPeriod {
-			s.updateStartupState()
+			s.recordStartupSuccessOrUnready()
 		}
 		select {
 		// Wake up regularly, because timers stop while the host is suspended.
@@ -303,13 +304,13 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 	return r
 }
 
-// updateStartupState records the program's start as successful, and is called once startupPeriod has passed. If the
-// program has not passed the lock's health check (spec.appHealth) yet, it makes the readiness probe fail instead. That
-// stops the rollout of a version that hangs at startup.
-func (s *supervisor) updateStartupState() {
+// recordStartupSuccessOrUnready records the program's start as successful, and is called once startupPeriod has passed.
+// If the program has not passed the lock's health check (spec.appHealth) yet, it makes the readiness probe fail
+// instead. That stops the rollout of a version that hangs at startup.
+func (s *supervisor) recordStartupSuccessOrUnready() {
 	if !s.report.AwaitsFirstHealthPass.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
-		s.copyStateToReport()
+		s.copyLastRunOutcomeToReport()
 		s.saveStateOrAbort()
 	} else if !s.state.IsLate {
 		s.state.IsLate = true
