@@ -70,14 +70,15 @@ func ParsePodName(input string) string {
 	return input
 }
 
-// StartsWithType reports whether the operands have the form TYPE NAME..., where TYPE refers to one of the kinds.
-func StartsWithType(operands []string, kinds ...string) bool {
+// StartsWithResourceType reports whether the operands have the form TYPE NAME..., where TYPE refers to one of the
+// kinds.
+func StartsWithResourceType(operands []string, kinds ...string) bool {
 	return len(operands) > 1 && !strings.Contains(operands[0], "/") && resolveKind(operands[0], kinds) != ""
 }
 
 // JoinTypeAndNames rewrites TYPE NAME... as TYPE/NAME...
 func JoinTypeAndNames(operands []string, kinds ...string) (joined []string) {
-	if !StartsWithType(operands, kinds...) {
+	if !StartsWithResourceType(operands, kinds...) {
 		return operands
 	}
 	for _, name := range operands[1:] {
@@ -86,10 +87,10 @@ func JoinTypeAndNames(operands []string, kinds ...string) (joined []string) {
 	return joined
 }
 
-// TrimLockType drops the first operand if it is a name of the DistributedLock resource type, such as dlock in "dlock
-// pay". It does so only if there are more than maxArgs operands.
-func TrimLockType(operands []string, maxArgs int) []string {
-	if len(operands) > maxArgs && StartsWithType(operands, cluster.LockKind) {
+// TrimLockResourceType drops the first operand if it is a name of the DistributedLock resource type, such as dlock in
+// "dlock pay". It does so only if there are more than maxArgs operands.
+func TrimLockResourceType(operands []string, maxArgs int) []string {
+	if len(operands) > maxArgs && StartsWithResourceType(operands, cluster.LockKind) {
 		return operands[1:]
 	}
 	return operands
@@ -99,7 +100,7 @@ func TrimLockType(operands []string, maxArgs int) []string {
 // shell variable does not make the command fall back on a default.
 func ArgCountBetween(minArgs, maxArgs int) cobra.PositionalArgs {
 	return func(command *cobra.Command, operands []string) error {
-		switch operands = TrimLockType(operands, maxArgs); {
+		switch operands = TrimLockResourceType(operands, maxArgs); {
 		case len(operands) > maxArgs:
 			return fmt.Errorf("%q is one word too many; write %s", operands[maxArgs], command.UseLine())
 		case len(operands) < minArgs || slices.Contains(operands, ""):

@@ -84,7 +84,7 @@ func (o *OutputFlags) selectPrinter() error {
 	return nil
 }
 
-var nextCommandPattern = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
+var jsonNextFieldPattern = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
 
 // Print writes a value in the chosen format, with the field names of its JSON encoding. It inserts the user's
 // connection flags into the suggested command in each "next" field.
@@ -94,7 +94,7 @@ func (o *OutputFlags) Print(value map[string]any) error {
 		return err
 	}
 	quoted, _ := json.Marshal(o.session.ConnectionFlags())
-	content = nextCommandPattern.ReplaceAllFunc(content, func(field []byte) []byte {
+	content = jsonNextFieldPattern.ReplaceAllFunc(content, func(field []byte) []byte {
 		return []byte(insertConnectionFlags(string(field), string(quoted[1:len(quoted)-1])))
 	})
 	if o.format == "json" { // Printing the raw JSON keeps the order of the fields.

@@ -92,7 +92,7 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
 		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
-		patch = append(patch, cannotResumeAnnotationPatch(pod, image)...)
+		patch = append(patch, cannotResumeLeasesAnnotationPatch(pod, image)...)
 	}
 	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
 }
@@ -105,10 +105,10 @@ type TargetImage struct {
 	CannotResumeLeases bool
 }
 
-// cannotResumeAnnotationPatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume,
-// which names an image that cannot resume saved leases. An annotation from an earlier upgrade must be removed, because
-// the image tag in it may point to another image by now.
-func cannotResumeAnnotationPatch(pod Pod, image TargetImage) []Object {
+// cannotResumeLeasesAnnotationPatch returns the JSON patch that sets or removes the annotation
+// holdfast.dev/cannot-resume, which names an image that cannot resume saved leases. An annotation from an earlier
+// upgrade must be removed, because the image tag in it may point to another image by now.
+func cannotResumeLeasesAnnotationPatch(pod Pod, image TargetImage) []Object {
 	const annotation = "holdfast.dev/cannot-resume"
 	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
 	_, isSet := pod.Metadata.Annotations[annotation]

@@ -14,9 +14,9 @@ type ObjectEvent struct {
 	LastTimestamp  time.Time
 }
 
-// BlockingPod returns the name of the holder that a RolloutBlocked Event is about. Operators up to 0.0.6 do not set the
-// related object, so it falls back on the first word of the message.
-func (e ObjectEvent) BlockingPod() string {
+// RolloutBlockingPodName returns the name of the holder that a RolloutBlocked Event is about. Operators up to 0.0.6 do
+// not set the related object, so it falls back on the first word of the message.
+func (e ObjectEvent) RolloutBlockingPodName() string {
 	if e.Related.Name != "" {
 		return e.Related.Name
 	}

@@ -7,7 +7,7 @@ import (
 
 func TestEventNamesTheBlockingPodInItsFieldOrElseInAReleasedMessage(t *testing.T) {
 	for _, text := range []string{`{"related": {"name": "b"}, "message": "other words"}`, `{"message": "b keeps the lock"}`} {
-		if pod := decode[ObjectEvent](t, text).BlockingPod(); pod != "b" {
+		if pod := decode[ObjectEvent](t, text).RolloutBlockingPodName(); pod != "b" {
 			t.Errorf("%s: got %q", text, pod)
 		}
 	}
@@ -20,7 +20,7 @@ func TestEventOfAReleasedOperatorHasTheBlockingPodInItsField(t *testing.T) {
 	}
 	event := decode[ObjectEvent](t, string(text))
 	event.Message = "" // Leaves the fallback nothing to find.
-	if pod := event.BlockingPod(); event.Reason != EventRolloutBlocked || pod != "legacy-1" {
+	if pod := event.RolloutBlockingPodName(); event.Reason != EventRolloutBlocked || pod != "legacy-1" {
 		t.Errorf("got the reason %q and the pod %q", event.Reason, pod)
 	}
 }

@@ -123,9 +123,9 @@ func (l Lock) IsPaused() bool {
 // holderFaultReasons are the reasons of the Degraded condition that concern a single holder.
 var holderFaultReasons = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
 
-// RedisContradictsPod reports whether the operator has found that the lock's state in Redis contradicts what this pod's
-// sidecar last reported.
-func (l Lock) RedisContradictsPod(pod string) bool {
+// RedisContradictsSidecarReport reports whether the operator has found that the lock's state in Redis contradicts what
+// this pod's sidecar last reported.
+func (l Lock) RedisContradictsSidecarReport(pod string) bool {
 	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
 }
 
@@ -136,11 +136,11 @@ func (l Lock) FaultOfHolder(pod string) string {
 		return ""
 	}
 	// Drop the start of the message, because the caller's sentence already says that the pod holds the lock.
-	return strings.TrimPrefix(degraded.Message, "pod "+pod+holderFaultInfix)
+	return strings.TrimPrefix(degraded.Message, "pod "+pod+holderFaultMessageSeparator)
 }
 
-// holderFaultInfix separates the pod's name from the fault in a message of the Degraded condition.
-const holderFaultInfix = " holds the lock, but "
+// holderFaultMessageSeparator separates the pod's name from the fault in a message of the Degraded condition.
+const holderFaultMessageSeparator = " holds the lock, but "
 
 // degradedPods returns the names of the pods that the Degraded condition is about. It falls back on parsing the
 // message, because operators up to 0.0.6 do not write status.degradedPods, and their CRD prunes it. A message names
@@ -150,7 +150,7 @@ func (l Lock) degradedPods() []string {
 		return l.Status.DegradedPods
 	}
 	message := l.Condition("Degraded").Message
-	if subject, _, isAboutHolder := strings.Cut(message, holderFaultInfix); isAboutHolder {
+	if subject, _, isAboutHolder := strings.Cut(message, holderFaultMessageSeparator); isAboutHolder {
 		return []string{strings.TrimPrefix(subject, "pod ")}
 	}
 	_, names, _ := strings.Cut(message, ": ")

@@ -10,8 +10,9 @@ import (
 // HandOverAnnotation is the annotation on a lock that requests a hand-over to a cluster.
 const HandOverAnnotation = "holdfast.dev/hand-over"
 
-// remoteTermEndMessage is the message that the operator writes into the history when another cluster's term has ended.
-const remoteTermEndMessage = "the lock's history in that cluster says why"
+// remoteClusterTermEndMessage is the message that the operator writes into the history when another cluster's term has
+// ended.
+const remoteClusterTermEndMessage = "the lock's history in that cluster says why"
 
 // ClusterStatus is the state of one cluster that shares a multi-cluster lock.
 type ClusterStatus struct {
@@ -55,7 +56,7 @@ func (l Lock) ClusterOf(term Term) string {
 	holder, _ := l.RemoteHolder()
 	// Also check the remote holder and the term's message, because the list of clusters is empty without a Redis
 	// quorum, and lacks clusters that were removed.
-	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == remoteTermEndMessage {
+	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == remoteClusterTermEndMessage {
 		return name
 	}
 	return l.Status.Cluster

@@ -131,9 +131,9 @@ func (s ContainerState) CannotStart() bool {
 	return s.Waiting != nil && !slices.Contains([]Reason{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
 }
 
-// IsBlockedBySidecar reports whether the container is only waiting for the pod to acquire its locks. In that case, the
+// IsWaitingForLocks reports whether the container is only waiting for the pod to acquire its locks. In that case, the
 // kubelet's message names the variable HOLDFAST_MAY_START, which is still empty.
-func (s ContainerState) IsBlockedBySidecar() bool {
+func (s ContainerState) IsWaitingForLocks() bool {
 	return s.Waiting != nil && strings.Contains(s.Waiting.Message, "HOLDFAST_MAY_START")
 }
 
@@ -181,9 +181,9 @@ func (p Pod) SidecarEnv(name string) string {
 	return ""
 }
 
-// StartsWhenHeld reports whether the pod has the start policy WhenHeld: its application starts only when the pod holds
-// its locks, and relies on them without polling the sidecar.
-func (p Pod) StartsWhenHeld() bool {
+// StartsOnlyWhenHoldingLocks reports whether the pod has the start policy WhenHeld: its application starts only when
+// the pod holds its locks, and relies on them without polling the sidecar.
+func (p Pod) StartsOnlyWhenHoldingLocks() bool {
 	return p.SidecarEnv("HOLDFAST_START") == "WhenHeld"
 }
 
@@ -196,9 +196,9 @@ func (p Pod) ApplicationHasStarted() bool {
 		})
 }
 
-// HasWaitContainer reports whether the pod has the init container holdfast-wait. Without it, only the sidecar's startup
-// probe keeps the application from starting before the pod holds its locks.
-func (p Pod) HasWaitContainer() bool {
+// HasLockWaitInitContainer reports whether the pod has the init container holdfast-wait. Without it, only the sidecar's
+// startup probe keeps the application from starting before the pod holds its locks.
+func (p Pod) HasLockWaitInitContainer() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }
 

@@ -35,9 +35,9 @@ func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
 	return found, err
 }
 
-// LacksPods reports whether the workload has fewer pods than it wants, so that its controller is still trying to create
-// some.
-func (w Workload) LacksPods() bool {
+// HasFewerPodsThanDesired reports whether the workload has fewer pods than it wants, so that its controller is still
+// trying to create some.
+func (w Workload) HasFewerPodsThanDesired() bool {
 	if w.Kind == "Job" { // Any true condition of a Job means that it is finished or suspended.
 		return w.Status.Active == 0 && !slices.ContainsFunc(w.Status.Conditions, func(c Condition) bool { return c.Status == True })
 	}

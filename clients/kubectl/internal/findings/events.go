@@ -51,7 +51,7 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	for _, w := range warnings {
 		about, datedMessage := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locksByName[about.Namespace+"/"+about.Name]
-		pod := w.BlockingPod()
+		pod := w.RolloutBlockingPodName()
 		_, holds := lock.TermOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
@@ -83,7 +83,7 @@ func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 		return w.workload.Owns(pod) && pod.Metadata.CreationTimestamp.After(w.LastTimestamp)
 	}
 	if r.reportIfUnreadable(SubjectWorkloads, about.Kind+" "+about.Namespace+"/"+about.Name+", whose pod was refused "+datedMessage, w.workloadErr) ||
-		!w.workload.LacksPods() || slices.ContainsFunc(r.Pods, isNewer) {
+		!w.workload.HasFewerPodsThanDesired() || slices.ContainsFunc(r.Pods, isNewer) {
 		return
 	}
 	f := &Finding{Severity: Fault, Subject: SubjectWorkloads, Message: "Kubernetes refused its last pod " + datedMessage, affectedLocks: map[string]bool{},
@@ -95,7 +95,7 @@ func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 	}
 	for _, name := range pod.LockNames() {
 		lock, exists := r.LockOfPod(pod, name)
-		if f.affectedLocks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.UnusedMessage {
+		if f.affectedLocks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.UnusedLockMessage {
 			r.overrideAssessment(lock, f)
 		}
 	}

@@ -84,7 +84,7 @@ func describeNonVotingRedisNodes(set cluster.NodeSet) (why string) {
 	if local := set.Condition("LocalNodeReady"); local.Status == cluster.False {
 		appendOnce(local.Message)
 	}
-	appendOnce(rules.ClusterDisagreement(&set))
+	appendOnce(rules.ClusterDisagreementMessage(&set))
 	for _, node := range set.Status.Nodes {
 		if node.State != cluster.RedisNodeVoting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
 			appendOnce(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))

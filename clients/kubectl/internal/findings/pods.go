@@ -48,7 +48,7 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	}
 	for _, each := range pod.LockNames() {
 		other, _ := r.LockOfPod(pod, each)
-		if f := r.FindingForLock(other); f != nil && f.Subject != SubjectPods && (strings.Contains(f.Message, verdict.Why) || isBlockedByLock(other, pod)) {
+		if f := r.FindingForLock(other); f != nil && f.Subject != SubjectPods && (strings.Contains(f.Message, verdict.Why) || isFailingBecauseLockNotReady(other, pod)) {
 			return f
 		}
 	}
@@ -63,9 +63,9 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	return f
 }
 
-// isBlockedByLock reports whether a pod fails only because this lock is not Ready. No sidecar can start without the
-// lock's Secret.
-func isBlockedByLock(lock cluster.Lock, pod cluster.Pod) bool {
+// isFailingBecauseLockNotReady reports whether a pod fails only because this lock is not Ready. No sidecar can start
+// without the lock's Secret.
+func isFailingBecauseLockNotReady(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
 	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
 }

@@ -20,7 +20,7 @@ func printClusters(out io.Writer, lock cluster.Lock) {
 func clusterRows(lock cluster.Lock) [][]string {
 	rows := [][]string{{"CLUSTER", "CANDIDATES", "STATE"}}
 	for _, member := range lock.Status.Clusters {
-		rows = append(rows, []string{clusterLabel(lock, member.Name), strconv.Itoa(member.Candidates), rules.ClusterRole(lock, member)})
+		rows = append(rows, []string{clusterLabel(lock, member.Name), strconv.Itoa(member.Candidates), rules.DescribeRoleOfCluster(lock, member)})
 	}
 	return rows
 }

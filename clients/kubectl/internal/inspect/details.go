@@ -25,7 +25,7 @@ func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
 			text.PrintLinef(out, "   %s", assessment.NextStep)
 		}
 	}
-	p.printRemainingFindings()
+	p.printUnprintedFindings()
 	fmt.Fprintln(out)
 	text.PrintTable(out, "  ", lockDetailRows(snapshot, assessment))
 	if lock.IsMultiCluster() {

@@ -60,7 +60,7 @@ func (c statusCommand) run(_ context.Context, operands []string) error {
 func (c statusCommand) read(operands []string) (report *findings.Report, locks []cluster.Lock, err error) {
 	names, scope, err := cli.ParseInOneScope(operands, c.Scope, c.ResolveLockName)
 	if err == nil {
-		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsNamingLocks, statusWebhookTimeout)
+		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsNamingLocks, statusAndWhyWebhookProbeTimeout)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -164,7 +164,7 @@ func (p reportPrinter) printOverview(all []lockEntry, output *cli.OutputFlags) {
 		fmt.Fprintln(p.out)
 		text.PrintTable(p.out, "", rows)
 	}
-	p.printRemainingFindings()
+	p.printUnprintedFindings()
 	if needAttention > 0 {
 		fmt.Fprintf(p.out, "\nSee kubectl holdfast status %v\n", all[0].lock)
 	} else if len(all) == 0 && !p.Scope.All {

@@ -13,9 +13,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// statusWebhookTimeout is how long the commands status and why wait for the webhook. It is short, because users need
-// them most while the webhook is unreachable.
-const statusWebhookTimeout = 3 * time.Second
+// statusAndWhyWebhookProbeTimeout is how long the commands status and why wait for the webhook. It is short, because
+// users need them most while the webhook is unreachable.
+const statusAndWhyWebhookProbeTimeout = 3 * time.Second
 
 // findingNameTemplate is the JSONPath template that prints a finding's objects for -o name.
 const findingNameTemplate = `{range .objects[*]}{@}{"\n"}{end}`
@@ -52,9 +52,9 @@ func (p reportPrinter) findingRows(f *findings.Finding) [][]string {
 	return rows
 }
 
-// printRemainingFindings prints the faults and remarks that have not been printed yet. All Unknown findings share one
+// printUnprintedFindings prints the faults and remarks that have not been printed yet. All Unknown findings share one
 // line, because a user with few permissions gets the same ones each time.
-func (p reportPrinter) printRemainingFindings() {
+func (p reportPrinter) printUnprintedFindings() {
 	var rows [][]string
 	var unknown []string
 	for _, f := range p.Findings {

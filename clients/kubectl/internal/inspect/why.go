@@ -59,7 +59,7 @@ func (c whyCommand) run(_ context.Context, operands []string) error {
 	if err != nil {
 		return err
 	}
-	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, statusWebhookTimeout)
+	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, statusAndWhyWebhookProbeTimeout)
 	if err != nil {
 		return err
 	} else if err := report.RequirePods(); err != nil {
@@ -81,7 +81,7 @@ func (c whyCommand) run(_ context.Context, operands []string) error {
 	default:
 		p.printSelection(chosen)
 	}
-	p.printRemainingFindings()
+	p.printUnprintedFindings()
 	return nil
 }
 

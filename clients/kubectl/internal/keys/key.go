@@ -59,7 +59,7 @@ type keyState struct {
 }
 
 func (c keyCommands) runKey(ctx context.Context, arguments []string) error {
-	arguments = cli.TrimLockType(arguments, 2)
+	arguments = cli.TrimLockResourceType(arguments, 2)
 	lock, pods, err := readMutexAndPods(c.Session, arguments[0])
 	if err != nil {
 		return err

@@ -24,9 +24,9 @@ func NoStandbyMessage(lock cluster.Lock) string {
 	return ""
 }
 
-// ClusterDisagreement returns the message that says on what the clusters of a shared node set disagree. It returns ""
-// if they agree, or if the set is nil.
-func ClusterDisagreement(set *cluster.NodeSet) string {
+// ClusterDisagreementMessage returns the message that says on what the clusters of a shared node set disagree. It
+// returns "" if they agree, or if the set is nil.
+func ClusterDisagreementMessage(set *cluster.NodeSet) string {
 	if set != nil && set.Condition("ClustersAgree").Status == cluster.False {
 		return set.Condition("ClustersAgree").Message
 	}
@@ -62,7 +62,7 @@ func mayHaveUnrecordedRemoteTerms(lock cluster.Lock, before, next cluster.Term) 
 func (a lockAssessor) assessNotReady(ready cluster.Condition, isNew bool) Assessment {
 	why := ready.Message
 	isAboutNodes := slices.Contains([]cluster.Reason{cluster.NoQuorum, cluster.NodeSetStarting, cluster.ClusterNameMissing, cluster.ClusterNameTaken}, ready.Reason)
-	if cause := ClusterDisagreement(a.NodeSet); isAboutNodes && !strings.Contains(why, cause) {
+	if cause := ClusterDisagreementMessage(a.NodeSet); isAboutNodes && !strings.Contains(why, cause) {
 		why += "; " + cause
 	}
 	switch {
@@ -99,8 +99,8 @@ func (a lockAssessor) assessOnlyRemoteCandidates(isOverdue bool) Assessment {
 	return Assessment{Group: Idle, Why: "a pod of " + where + " is about to acquire it"}
 }
 
-// ClusterRole describes one cluster's role in a multi-cluster lock, such as "holds it" or "can take over".
-func ClusterRole(lock cluster.Lock, member cluster.ClusterStatus) string {
+// DescribeRoleOfCluster describes one cluster's role in a multi-cluster lock, such as "holds it" or "can take over".
+func DescribeRoleOfCluster(lock cluster.Lock, member cluster.ClusterStatus) string {
 	switch holders := lock.Holders(); {
 	case member.Suspended:
 		return "pauses it"

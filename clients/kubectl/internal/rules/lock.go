@@ -20,8 +20,8 @@ const (
 	Idle HealthGroup = "idle"
 )
 
-// UnusedMessage is the explanation for a lock that no active pod uses.
-const UnusedMessage = "no pod uses it now"
+// UnusedLockMessage is the explanation for a lock that no active pod uses.
+const UnusedLockMessage = "no pod uses it now"
 
 // LockSnapshot is a lock with its pods and node set, as read from the cluster. It is the input of Assess.
 type LockSnapshot struct {
@@ -153,7 +153,7 @@ func (a lockAssessor) assessHeld() Assessment {
 		return result
 	}
 	if !allHaveCaveats(holders) {
-		if why := a.standbyCaveat(holders); result.Why == "" && why != "" {
+		if why := a.warningAboutStandbys(holders); result.Why == "" && why != "" {
 			return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 		}
 		return result
@@ -168,10 +168,10 @@ func (a lockAssessor) assessHeld() Assessment {
 	return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 }
 
-// standbyCaveat returns a warning about the standbys, or "". It warns if a standby's application is polling for the
-// lock, while no holder's application has ever polled. It also warns if every standby is impaired, so that a failover
-// would not help.
-func (a lockAssessor) standbyCaveat(holders []PodVerdict) string {
+// warningAboutStandbys returns a warning about the standbys, or "". It warns if a standby's application is polling for
+// the lock, while no holder's application has ever polled. It also warns if every standby is impaired, so that a
+// failover would not help.
+func (a lockAssessor) warningAboutStandbys(holders []PodVerdict) string {
 	name, standbys := a.Lock.Metadata.Name, filterVerdicts(a.activePods, isStandby)
 	mayWork := func(pod cluster.Pod) bool {
 		return !pod.HasNeverPolled(name) && slices.ContainsFunc(holders, func(v PodVerdict) bool { return v.Pod == pod.Metadata.Name })
@@ -213,7 +213,7 @@ func (a lockAssessor) assessHealthy() Assessment {
 	if why := NoStandbyMessage(a.Lock); why != "" {
 		return Assessment{Group: Healthy, Why: why, NextStep: a.describeLockCommand()}
 	}
-	if why := ClusterDisagreement(a.NodeSet); why != "" {
+	if why := ClusterDisagreementMessage(a.NodeSet); why != "" {
 		return Assessment{Group: Healthy, Why: why, NextStep: DescribeNodeSetCommand(*a.NodeSet)}
 	}
 	if a.NodeSet != nil {
@@ -253,7 +253,7 @@ func (a lockAssessor) assessUnheld() Assessment {
 		}
 		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
 	}
-	if !slices.ContainsFunc(a.activePods, func(v PodVerdict) bool { return isStandby(v) && !a.mayBeInStandDown(v.Pod) }) {
+	if !slices.ContainsFunc(a.activePods, func(v PodVerdict) bool { return isStandby(v) && !a.mayBeInPostResignCooldown(v.Pod) }) {
 		return Assessment{Group: Idle, Why: "each pod has resigned, and may be waiting for the end of its standDown", HasCaveat: true}
 	}
 	first := filterVerdicts(a.activePods, isStandby)[0].Pod
@@ -261,10 +261,10 @@ func (a lockAssessor) assessUnheld() Assessment {
 		NextStep: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
-// mayBeInStandDown reports whether the pod may still be in its standDown period, in which it does not campaign after it
-// has resigned. Pods do not report that period, so this looks for a recent resignation in the lock's history. There, a
-// resignation is the only Released entry without a message.
-func (a lockAssessor) mayBeInStandDown(pod string) bool {
+// mayBeInPostResignCooldown reports whether the pod may still be in its standDown period, in which it does not campaign
+// after it has resigned. Pods do not report that period, so this looks for a recent resignation in the lock's history.
+// There, a resignation is the only Released entry without a message.
+func (a lockAssessor) mayBeInPostResignCooldown(pod string) bool {
 	const maxStandDown = 24 * time.Hour
 	var last cluster.Term
 	for _, term := range a.Lock.Status.History {
@@ -279,7 +279,7 @@ func (a lockAssessor) mayBeInStandDown(pod string) bool {
 // Job's lock has none for most of the day.
 func (a lockAssessor) assessWithoutCandidate() Assessment {
 	if len(a.activePods) == 0 {
-		return Assessment{Group: Idle, Why: UnusedMessage}
+		return Assessment{Group: Idle, Why: UnusedLockMessage}
 	}
 	if faulty := slices.Concat(a.podsInState(PodBroken), a.podsInState(PodPaused)); len(faulty) > 0 {
 		why, next := a.mostCommonReason(faulty)
@@ -326,9 +326,9 @@ func filterVerdicts(verdicts []PodVerdict, keep func(PodVerdict) bool) []PodVerd
 	return slices.DeleteFunc(slices.Clone(verdicts), func(v PodVerdict) bool { return !keep(v) })
 }
 
-// ListenGracePeriod returns how long a new holder may take to open its ports. Some applications start listening only
-// once they hold the lock.
-func ListenGracePeriod(lock cluster.Lock) time.Duration {
+// NewHolderPortOpenGracePeriod returns how long a new holder may take to open its ports. Some applications start
+// listening only once they hold the lock.
+func NewHolderPortOpenGracePeriod(lock cluster.Lock) time.Duration {
 	if lock.Spec.AppHealth == nil {
 		return startupGracePeriod
 	}

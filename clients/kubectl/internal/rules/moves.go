@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// shardMoveTolerance is the most by which the timestamps of terms may differ to be grouped into one ShardMove.
-const shardMoveTolerance = 2 * time.Second
+// shardMoveGroupingWindow is the most by which the timestamps of terms may differ to be grouped into one ShardMove.
+const shardMoveGroupingWindow = 2 * time.Second
 
 // A ShardMove groups the terms of the shards that one pod acquired together, and lost together for the same reason. It
 // has the timestamps of the first of these terms, and the longest of their gaps.
@@ -35,7 +35,7 @@ func GroupShardMoves(terms []TermWithGap) []ShardMove {
 }
 
 func (m ShardMove) canInclude(term TermWithGap) bool {
-	isNear := func(a, b time.Time) bool { return a.Sub(b).Abs() <= shardMoveTolerance }
+	isNear := func(a, b time.Time) bool { return a.Sub(b).Abs() <= shardMoveGroupingWindow }
 	endsAlike := m.Until == nil && term.Until == nil || m.Until != nil && term.Until != nil && isNear(*m.Until, *term.Until)
 	return m.Pod == term.Pod && m.EndReason == term.EndReason && m.Message == term.Message && isNear(m.Since, term.Since) && endsAlike &&
 		!slices.Contains(m.Shards, term.SlotNumber())

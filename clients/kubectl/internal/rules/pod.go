@@ -116,9 +116,9 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	case sidecar.Running == nil:
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
-		return d.unlessContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
+		return d.overrideIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case d.lock.IsMutex():
-		return d.unlessContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
+		return d.overrideIfAppContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
 	}
 	return d.diagnoseFromCondition()
 }
@@ -148,7 +148,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	report, logs := d.pod.LockCondition(d.lock.Metadata.Name), d.logsCommand(cluster.SidecarName)
 	cause, text := report.NotHeldCause()
 	switch {
-	case d.lock.RedisContradictsPod(d.pod.Metadata.Name):
+	case d.lock.RedisContradictsSidecarReport(d.pod.Metadata.Name):
 		// Do not suggest deleting the pod: the lock's Service may route to it, so that could stop the traffic.
 		return brokenVerdict("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
 	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
@@ -166,22 +166,22 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		}
 		return PodVerdict{State: PodHolding, Why: why, NeedsAttention: true, NextStep: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
 	case d.pod.SidecarLacksCPU(d.lock.Metadata.Name):
-		return d.unlessContainerFails(brokenVerdict(lacksCPUMessage, logs))
+		return d.overrideIfAppContainerFails(brokenVerdict(lacksCPUMessage, logs))
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar keeps campaigning during a pause, and the Redis nodes reject it.
-		return d.unlessContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
+		return d.overrideIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
 	case report.Reason == cluster.Suspended && d.lock.IsRemoteStateUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
 		return PodVerdict{State: PodPaused, Why: "its sidecar has not seen the end of the pause yet", NextStep: logs}
 	case d.pod.LacksWorker(d.lock.Metadata.Name):
-		return d.unlessContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
-	case report.Reason == cluster.Campaigning && d.pod.StartsWhenHeld() && !d.pod.ApplicationHasStarted():
-		return d.unlessContainerFails(PodVerdict{State: PodWaiting, Why: "its containers start when it holds the lock", CanTakeOver: true})
+		return d.overrideIfAppContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
+	case report.Reason == cluster.Campaigning && d.pod.StartsOnlyWhenHoldingLocks() && !d.pod.ApplicationHasStarted():
+		return d.overrideIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "its containers start when it holds the lock", CanTakeOver: true})
 	case report.Reason == cluster.Campaigning:
-		return d.unlessContainerFails(d.withCaveat(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
+		return d.overrideIfAppContainerFails(d.withPodHealthWarning(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == cluster.NoQuorum:
 		return d.startingOrBroken(report.Message, logs)
 	case cause == cluster.NotHeldStopping:
@@ -221,15 +221,15 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 		return PodVerdict{State: PodHolding, Why: held.Why + ", until the deleted pod has ended"}
 	}
 	if fault == "" {
-		return d.withCaveat(held)
+		return d.withPodHealthWarning(held)
 	}
 	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, NextStep: next, NeedsAttention: true}
 }
 
-// withCaveat adds a warning to the verdict if the pod's containers are not running or not ready, its application has
-// never polled for the lock, or it lacks its readiness gate. The verdict does not become a fault, because the operator
-// decides when such a state degrades the lock.
-func (d podDiagnoser) withCaveat(verdict PodVerdict) PodVerdict {
+// withPodHealthWarning adds a warning to the verdict if the pod's containers are not running or not ready, its
+// application has never polled for the lock, or it lacks its readiness gate. The verdict does not become a fault,
+// because the operator decides when such a state degrades the lock.
+func (d podDiagnoser) withPodHealthWarning(verdict PodVerdict) PodVerdict {
 	switch name := d.lock.Metadata.Name; {
 	case d.pod.ReportsContainersNotRunning(name):
 		verdict.Why += ", but it is failing: its containers do not run"
@@ -261,9 +261,9 @@ func (d podDiagnoser) diagnoseUnhealthy() PodVerdict {
 	return d.startingOrBroken("its application does not run", d.describePodCommand())
 }
 
-// unlessContainerFails returns the verdict, or a PodBroken verdict if an application container fails. Such a pod still
-// campaigns, but would do no work with the lock.
-func (d podDiagnoser) unlessContainerFails(verdict PodVerdict) PodVerdict {
+// overrideIfAppContainerFails returns the verdict, or a PodBroken verdict if an application container fails. Such a pod
+// still campaigns, but would do no work with the lock.
+func (d podDiagnoser) overrideIfAppContainerFails(verdict PodVerdict) PodVerdict {
 	if fault, next := d.findFailingContainer(); fault != "" {
 		return brokenVerdict(fault, next)
 	}
@@ -275,7 +275,7 @@ func (d podDiagnoser) unlessContainerFails(verdict PodVerdict) PodVerdict {
 func (d podDiagnoser) findFailingContainer() (fault, next string) {
 	for _, container := range slices.Concat(d.pod.Status.InitContainerStatuses, d.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
-		case container.Name == cluster.SidecarName, container.State.IsBlockedBySidecar():
+		case container.Name == cluster.SidecarName, container.State.IsWaitingForLocks():
 		case container.State.CannotStart():
 			return d.describeStartFailure(container, "its container "+container.Name)
 		case ended != nil && ended.ExitCode != 0:

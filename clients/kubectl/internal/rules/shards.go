@@ -218,9 +218,9 @@ func (d podDiagnoser) diagnoseWithoutShard(report cluster.Condition) PodVerdict 
 	cause, text := report.NotHeldCause()
 	switch {
 	case report.Reason == cluster.Campaigning:
-		return d.unlessContainerFails(PodVerdict{State: PodStandby, Why: "takes part, and has no shard"})
+		return d.overrideIfAppContainerFails(PodVerdict{State: PodStandby, Why: "takes part, and has no shard"})
 	case cause == cluster.NotHeldNotPolling:
-		return d.unlessContainerFails(d.startingOrBroken("its application does not ask for shards with GET /v1/locks/"+d.lock.Metadata.Name,
+		return d.overrideIfAppContainerFails(d.startingOrBroken("its application does not ask for shards with GET /v1/locks/"+d.lock.Metadata.Name,
 			d.kubectlCommand("logs "+d.pod.Metadata.Name)))
 	}
 	return d.startingOrBroken(text, d.logsCommand(cluster.SidecarName))

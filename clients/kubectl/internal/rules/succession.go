@@ -40,7 +40,7 @@ func (s Succession) CanTakeOver(pod cluster.Pod) bool {
 // IsFitToHold reports whether a pod is healthy enough to work with the lock, whether it is a standby or the holder.
 func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
-		!s.WouldPassLockToPollingPod(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
+		!s.WouldPassLockToPollingPod(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsOnlyWhenHoldingLocks())
 }
 
 // WouldPassLockToPollingPod reports whether the pod's sidecar would give the lock up without a request. It does so if
@@ -125,13 +125,13 @@ func (s Succession) isBetterThanHolder(pod, holder cluster.Pod, cause HandOverCa
 // runsOnlyAsHolder reports whether the pod's program starts only when it holds the lock, which makes its readiness as a
 // standby meaningless.
 func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
-	return pod.StartsWhenHeld() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
+	return pod.StartsOnlyWhenHoldingLocks() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
 }
 
 // KeepsRunningAfterLockLoss reports whether the pod's application would keep working without the lock, because it has
 // the start policy WhenHeld, but is not stopped when the lock is lost.
 func KeepsRunningAfterLockLoss(pod cluster.Pod) bool {
-	return pod.HasSidecar() && pod.StartsWhenHeld() && !stopsOnLockLoss(pod)
+	return pod.HasSidecar() && pod.StartsOnlyWhenHoldingLocks() && !stopsOnLockLoss(pod)
 }
 
 // FailsJobOnLockLoss reports whether the loss of the lock would count as a failure of the pod's Job.

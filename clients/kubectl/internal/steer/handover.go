@@ -20,7 +20,7 @@ import (
 type handOverCommand struct {
 	*cli.Session
 	timeoutFlag
-	acceptFlag
+	acceptLockLossFlag
 	from, toCluster string
 }
 
@@ -37,7 +37,7 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	}
 	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "locks")
 	c.timeoutFlag.register(flags)
-	c.acceptFlag.register(flags)
+	c.acceptLockLossFlag.register(flags)
 	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
 	flags.Func("to-cluster", "Move a shared lock to any pod of this `cluster`; needs the operators, and the right to patch locks", func(name string) error {
 		// Reject an empty value, so that an unset variable in a script does not start a hand-over to an arbitrary pod.
@@ -63,9 +63,9 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 // splitOperands splits the operands into the lock and the optional successor pod. In "dlock pay", the first word is the
 // resource type, unless a lock has that name.
 func (c *handOverCommand) splitOperands(operands []string) (locks []string, pod string) {
-	if operands = cli.TrimLockType(operands, 2); len(operands) < 2 {
+	if operands = cli.TrimLockResourceType(operands, 2); len(operands) < 2 {
 		return operands, ""
-	} else if cli.StartsWithType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.ResourceName{Scope: c.Scope}), operands[0]) {
+	} else if cli.StartsWithResourceType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.ResourceName{Scope: c.Scope}), operands[0]) {
 		return operands[1:], ""
 	}
 	return operands[:1], cli.ParsePodName(operands[1])
@@ -220,23 +220,23 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 		}
 	}
 	if isAmong(current, holder) {
-		return holderAndToken{}, cmp.Or(failIfRedisContradictsPods(api, lock, holder, holder.Metadata.Name),
+		return holderAndToken{}, cmp.Or(failIfRedisContradictsSidecars(api, lock, holder, holder.Metadata.Name),
 			fmt.Errorf("%s still reports that it holds %s", holder.Metadata.Name, name))
 	}
 	if current = slices.DeleteFunc(current, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(current) == 0 {
-		return holderAndToken{}, cmp.Or(failIfRedisContradictsPods(api, lock, holder, holder.Metadata.Name, successor),
+		return holderAndToken{}, cmp.Or(failIfRedisContradictsSidecars(api, lock, holder, holder.Metadata.Name, successor),
 			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}
 	newHolder := current[max(0, slices.Index(podNames(current), successor))]
 	return holderAndToken{newHolder.Metadata.Name, newHolder.FencingToken(name)}, nil
 }
 
-// failIfRedisContradictsPods returns a permanentError if the operator has found that the lock's state in Redis
+// failIfRedisContradictsSidecars returns a permanentError if the operator has found that the lock's state in Redis
 // contradicts the pod condition of one of these pods. A sidecar that cannot patch its pod still releases and acquires
 // the lock, but its condition never shows that, so waiting for it would be futile.
-func failIfRedisContradictsPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
+func failIfRedisContradictsSidecars(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
 	current, err := api.RereadLock(lock)
-	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsPod) {
+	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsSidecarReport) {
 		return nil
 	}
 	return permanentError{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",

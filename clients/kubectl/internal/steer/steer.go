@@ -62,11 +62,11 @@ func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// acceptFlag is the value of --accept. Its only value, "unguarded", accepts that the old holder's application keeps
-// running without the lock, as in the upgrade command.
-type acceptFlag struct{ acceptsRunningWithoutLock bool }
+// acceptLockLossFlag is the value of --accept. Its only value, "unguarded", accepts that the old holder's application
+// keeps running without the lock, as in the upgrade command.
+type acceptLockLossFlag struct{ acceptsRunningWithoutLock bool }
 
-func (c *acceptFlag) register(flags *pflag.FlagSet) {
+func (c *acceptLockLossFlag) register(flags *pflag.FlagSet) {
 	flags.Func("accept", "With `unguarded`, also ask a WhenHeld pod; it hands over when its application next asks for the lock", func(word string) error {
 		if c.acceptsRunningWithoutLock = word == "unguarded"; !c.acceptsRunningWithoutLock {
 			return errors.New("write unguarded")
@@ -77,7 +77,7 @@ func (c *acceptFlag) register(flags *pflag.FlagSet) {
 
 // checkLockLossAccepted returns an error if the holder's application would keep running without the lock, unless the
 // user has accepted that. It also warns if losing the lock would fail the holder's Job.
-func (c acceptFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) error {
+func (c acceptLockLossFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) error {
 	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}

@@ -14,9 +14,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// requestTimeLayout formats the timestamp in a cross-cluster hand-over request. It has milliseconds to keep requests
-// distinct, because the operator executes each annotation value only once.
-const requestTimeLayout = "2006-01-02T15:04:05.000Z"
+// handOverRequestTimeLayout formats the timestamp in a cross-cluster hand-over request. It has milliseconds to keep
+// requests distinct, because the operator executes each annotation value only once.
+const handOverRequestTimeLayout = "2006-01-02T15:04:05.000Z"
 
 // moveToCluster implements --to-cluster. It annotates the lock and waits for the operators, because only they can
 // coordinate across clusters.
@@ -31,7 +31,7 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 		return err
 	}
 
-	request := c.toCluster + " " + began.UTC().Format(requestTimeLayout)
+	request := c.toCluster + " " + began.UTC().Format(handOverRequestTimeLayout)
 	if err := api.RequestHandOverToCluster(lock, request); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.ScopeDescription())
 	} else if err != nil {

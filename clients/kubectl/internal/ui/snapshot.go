@@ -132,9 +132,9 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
 	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsRemoteStateUnknown: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
-		s.Clusters = append(s.Clusters, clusterView{each, rules.ClusterRole(lock, each), handOverToClusterCommand(lock, each)})
+		s.Clusters = append(s.Clusters, clusterView{each, rules.DescribeRoleOfCluster(lock, each), handOverToClusterCommand(lock, each)})
 	}
-	s.Faults = slices.DeleteFunc([]string{rules.NoStandbyMessage(lock), rules.ClusterDisagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
+	s.Faults = slices.DeleteFunc([]string{rules.NoStandbyMessage(lock), rules.ClusterDisagreementMessage(set)}, func(fault string) bool { return strings.Contains(why, fault) })
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
 		s.PendingHandOver = &move.Message
 	}

@@ -45,7 +45,7 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		shared := usesSharedMemory(pod)
+		shared := savesLeasesInSharedMemory(pod)
 		add(pullConfig{imageVariant{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, imageCheck{pod, image})
 		if canSaveLeases(pod) && pod.SidecarStatus().Started {
 			add(pullConfig{imageVariant: imageVariant{sidecar.Image, shared}}, imageCheck{pod, sidecar.Image})
@@ -59,7 +59,7 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	if usesSharedMemory(pod) { // Only an image that can resume from shared memory accepts this value.
+	if savesLeasesInSharedMemory(pod) { // Only an image that can resume from shared memory accepts this value.
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
 	}
 	return cluster.Object{
@@ -148,7 +148,7 @@ func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 		}
 		u.mutex.Lock()
 		defer u.mutex.Unlock()
-		tried := imageVariant{c.image, usesSharedMemory(c.modelPod)}
+		tried := imageVariant{c.image, savesLeasesInSharedMemory(c.modelPod)}
 		u.planner.cannotResumeLeases[tried] = u.planner.cannotResumeLeases[tried] || !resumes
 		return nil
 	}))

@@ -11,12 +11,13 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// minResumableLease is the shortest lease duration with which a lease survives its sidecar's restart, even on a busy
-// Kubernetes node.
-const minResumableLease = 10 * time.Second
+// minLeaseDurationToSurviveRestart is the shortest lease duration with which a lease survives its sidecar's restart,
+// even on a busy Kubernetes node.
+const minLeaseDurationToSurviveRestart = 10 * time.Second
 
-// minKubeletMinorVersion is the first Kubernetes 1.x version whose kubelet restarts a sidecar when its image changes.
-const minKubeletMinorVersion = 32
+// minKubeletMinorForSidecarRestart is the first Kubernetes 1.x version whose kubelet restarts a sidecar when its image
+// changes.
+const minKubeletMinorForSidecarRestart = 32
 
 // A risk is a possible side effect of upgrading a pod. The pod is skipped unless the user allows the risk with
 // --accept.
@@ -130,7 +131,7 @@ func compareUpgradeOrder(a, b *plannedPod) int {
 // starting for the first time does not count.
 func isSidecarFailing(pod cluster.Pod) bool {
 	status := pod.SidecarStatus()
-	works := pod.IsSidecarRunning() && (status.Started || pod.StartsWhenHeld())
+	works := pod.IsSidecarRunning() && (status.Started || pod.StartsOnlyWhenHoldingLocks())
 	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || status.State.CannotStart())
 }
 
@@ -155,17 +156,17 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
 	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
 		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
-	case m.StartsWhenHeld() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
+	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasLockWaitInitContainer()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
 		return r.planStepForWaitingPod(m)
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
 		return skipStep(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreateAdvice(m.Pod))
-	case m.StartsWhenHeld() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAllLocks(m):
+	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAllLocks(m):
 		return skipStep(m, "its application runs without its lock; "+recreateAdvice(m.Pod))
 	case !m.IsSidecarRunning() || !m.SidecarStatus().Started:
 		return skipStep(m, "it is starting; run this again when it runs")
-	case isMinorVersionBelow(r.kubeletVersions[m.Spec.NodeName], minKubeletMinorVersion):
+	case isMinorVersionBelow(r.kubeletVersions[m.Spec.NodeName], minKubeletMinorForSidecarRestart):
 		return skipStep(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",
-			r.kubeletVersions[m.Spec.NodeName], minKubeletMinorVersion, recreateAdvice(m.Pod)))
+			r.kubeletVersions[m.Spec.NodeName], minKubeletMinorForSidecarRestart, recreateAdvice(m.Pod)))
 	}
 	return r.planStepForRunningPod(m, members, locks)
 }
@@ -210,7 +211,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			if obstacle != "" {
 				addRisk(riskLostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
 			}
-		case lock.RedisContradictsPod(m.Metadata.Name):
+		case lock.RedisContradictsSidecarReport(m.Metadata.Name):
 			return skipStep(m, fmt.Sprintf("it may hold %s, because Redis contradicts its last report; see kubectl holdfast status %v", name, lock))
 		case m.LockCondition(name).Status == "":
 			return skipStep(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
@@ -224,7 +225,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			if lock.HasServiceOrReadinessGate() {
 				s.notes = append(s.notes, "no Service reaches this holder of "+name+" for some seconds")
 			}
-		case m.StartsWhenHeld():
+		case m.StartsOnlyWhenHoldingLocks():
 			s.lostLocks = append(s.lostLocks, name)
 			addRisk(riskRunsWithoutLock, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
 		case len(lock.RemoteClustersWithCandidates()) > 0:
@@ -244,7 +245,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 // obstacleToResumingLease says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it
 // could.
 func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) string {
-	shared := usesSharedMemory(pod)
+	shared := savesLeasesInSharedMemory(pod)
 	cannotSave, cannotResume := r.cannotResumeLeases[imageVariant{pod.Sidecar().Image, shared}], r.cannotResumeLeases[imageVariant{r.image, shared}]
 	switch {
 	case !canSaveLeases(pod):
@@ -260,8 +261,8 @@ func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) str
 		return "the new image resumes no leases"
 	case mayRunInGVisor(pod):
 		return fmt.Sprintf("its RuntimeClass %s may be gVisor, where leases do not resume", *pod.Spec.RuntimeClassName)
-	case lock.LeaseDuration() < minResumableLease:
-		return fmt.Sprintf("a restart may outlast a lease below %v", minResumableLease)
+	case lock.LeaseDuration() < minLeaseDurationToSurviveRestart:
+		return fmt.Sprintf("a restart may outlast a lease below %v", minLeaseDurationToSurviveRestart)
 	}
 	return ""
 }
@@ -271,20 +272,20 @@ func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) str
 // RuntimeClass is assumed to be gVisor, because a wrong guess would let two applications run at once.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
-	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
+	return name != nil && (pod.StartsOnlyWhenHoldingLocks() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
 func (r planner) targetImageFor(pod cluster.Pod) cluster.TargetImage {
-	return cluster.TargetImage{Name: r.image, CannotResumeLeases: canSaveLeases(pod) && r.cannotResumeLeases[imageVariant{r.image, usesSharedMemory(pod)}]}
+	return cluster.TargetImage{Name: r.image, CannotResumeLeases: canSaveLeases(pod) && r.cannotResumeLeases[imageVariant{r.image, savesLeasesInSharedMemory(pod)}]}
 }
 
 func canSaveLeases(pod cluster.Pod) bool {
-	return pod.SidecarEnv("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
+	return pod.SidecarEnv("HOLDFAST_STATE") != "" || savesLeasesInSharedMemory(pod)
 }
 
-// usesSharedMemory reports whether the sidecar saves its leases in shared memory. It does not if the pod also has the
-// state volume, which the sidecar prefers.
-func usesSharedMemory(pod cluster.Pod) bool {
+// savesLeasesInSharedMemory reports whether the sidecar saves its leases in shared memory. It does not if the pod also
+// has the state volume, which the sidecar prefers.
+func savesLeasesInSharedMemory(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
 }
 
@@ -298,10 +299,10 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *plannedPod) bool {
 		// Exclude a pod from which the operator would move the lock back at once, for a cordon or a rollout.
 		_, cause := succession.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
+		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsSidecarReport(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsOnlyWhenHoldingLocks() ||
 			cause == rules.CauseCordon || cause == rules.CauseRollout
 	})
-	if len(candidates) == 0 || holder.StartsWhenHeld() {
+	if len(candidates) == 0 || holder.StartsOnlyWhenHoldingLocks() {
 		return nil
 	}
 	// Break ties in favor of an upgraded pod, and then of one in the same workload. That avoids another hand-over, by

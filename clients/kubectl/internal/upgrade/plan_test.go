@@ -28,10 +28,10 @@ func planned(r planner, group pods, locks []cluster.Lock) []string {
 
 func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
 	without, with := newPod("a-1", "shards"), newPod("a-1", "shards", holdingShards)
-	if err := errors.Join(step{pod: without}.checkRecovered(with), step{pod: with}.checkRecovered(without)); err != nil {
+	if err := errors.Join(step{pod: without}.checkPodRecoveredFromRestart(with), step{pod: with}.checkPodRecoveredFromRestart(without)); err != nil {
 		t.Error(err)
 	}
-	assertError(t, step{pod: with}.checkRecovered(newPod("a-1", "shards", withLockCondition("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
+	assertError(t, step{pod: with}.checkPodRecoveredFromRestart(newPod("a-1", "shards", withLockCondition("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
 }
 
 func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {

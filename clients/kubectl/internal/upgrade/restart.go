@@ -41,7 +41,7 @@ func (u *upgrader) restartSidecar(s step) error {
 		if current.IsSidecarRunning() && current.SidecarStatus().ContainerID == s.pod.SidecarStatus().ContainerID {
 			return errors.New("the kubelet has not restarted the sidecar")
 		}
-		return s.checkRecovered(current)
+		return s.checkPodRecoveredFromRestart(current)
 	})
 	switch {
 	case err == nil || errors.Is(err, cluster.ErrPodGone):
@@ -54,7 +54,7 @@ func (u *upgrader) restartSidecar(s step) error {
 }
 
 func adviceAfterLockLoss(pod cluster.Pod) string {
-	if pod.StartsWhenHeld() {
+	if pod.StartsOnlyWhenHoldingLocks() {
 		return "Its application may run WITHOUT THE LOCK: delete the pod now"
 	}
 	return "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
@@ -121,7 +121,7 @@ func (u *upgrader) rollBack(s step) string {
 		if id := current.SidecarStatus().ContainerID; id == failed.SidecarStatus().ContainerID && id != pod.SidecarStatus().ContainerID {
 			return errors.New("the kubelet has not started the old sidecar again")
 		}
-		return s.checkRecovered(current)
+		return s.checkPodRecoveredFromRestart(current)
 	})
 	switch {
 	case errors.As(err, &lostLockError{}):
@@ -132,12 +132,12 @@ func (u *upgrader) rollBack(s step) string {
 	return "Its old sidecar runs again. See " + describe
 }
 
-// minStableDuration is how long a sidecar must look healthy to count as recovered. From Kubernetes 1.35 on, a new
-// container shows as started for up to a second if its predecessor had started (kubernetes#141342).
-const minStableDuration = 3 * time.Second
+// minSidecarHealthyDuration is how long a sidecar must look healthy to count as recovered. From Kubernetes 1.35 on, a
+// new container shows as started for up to a second if its predecessor had started (kubernetes#141342).
+const minSidecarHealthyDuration = 3 * time.Second
 
-// awaitStable polls a pod until check has passed for minStableDuration with the same sidecar container. It returns
-// cluster.ErrPodGone if the pod terminates.
+// awaitStable polls a pod until check has passed for minSidecarHealthyDuration with the same sidecar container. It
+// returns cluster.ErrPodGone if the pod terminates.
 func (u *upgrader) awaitStable(ctx context.Context, pod cluster.Pod, check func(current cluster.Pod) error) error {
 	var containerID string
 	var since time.Time
@@ -156,16 +156,16 @@ func (u *upgrader) awaitStable(ctx context.Context, pod cluster.Pod, check func(
 		if id := current.SidecarStatus().ContainerID; since.IsZero() || id != containerID {
 			containerID, since = id, u.clock.Now()
 		}
-		if u.clock.Now().Sub(since) < minStableDuration {
+		if u.clock.Now().Sub(since) < minSidecarHealthyDuration {
 			return errNotYetStable
 		}
 		return nil
 	})
 }
 
-// checkRecovered returns nil if the restarted pod is in as good a state as before the step, and otherwise an error that
-// says what it still lacks.
-func (s step) checkRecovered(current cluster.Pod) error {
+// checkPodRecoveredFromRestart returns nil if the restarted pod is in as good a state as before the step, and otherwise
+// an error that says what it still lacks.
+func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 	if err := checkSidecarStarted(current); err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (s step) checkRecovered(current cluster.Pod) error {
 		switch {
 		case isKept && takesPart && current.FencingToken(lock) != s.pod.FencingToken(lock):
 			return permanentError{lostLockError{lock, s.pod.FencingToken(lock)}}
-		case s.pod.StartsWhenHeld() && len(s.lostLocks) > 0: // It campaigns for its locks one at a time, so not all report yet.
+		case s.pod.StartsOnlyWhenHoldingLocks() && len(s.lostLocks) > 0: // It campaigns for its locks one at a time, so not all report yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
 		}
@@ -184,7 +184,7 @@ func (s step) checkRecovered(current cluster.Pod) error {
 	// the start policy WhenHeld only a holder passes its startup probe.
 	isNoLonger := func(kind string) bool { return s.pod.IsConditionTrue(kind) && !current.IsConditionTrue(kind) }
 	losesNone := len(s.lostLocks) == 0
-	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsWhenHeld()) && isNoLonger("ContainersReady") {
+	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsOnlyWhenHoldingLocks()) && isNoLonger("ContainersReady") {
 		return errors.New("the pod is not Ready")
 	}
 	return nil
@@ -194,7 +194,7 @@ func checkSidecarStarted(pod cluster.Pod) error {
 	switch status := pod.SidecarStatus(); {
 	case !pod.IsSidecarRunning():
 		return fmt.Errorf("the sidecar does not run: %v", status.State)
-	case !status.Started && !pod.StartsWhenHeld():
+	case !status.Started && !pod.StartsOnlyWhenHoldingLocks():
 		return errors.New("the sidecar has not passed its startup probe")
 	}
 	return nil

@@ -13,8 +13,8 @@ const pollInterval = 500 * time.Millisecond
 // permanentError wraps an error that retrying cannot fix, and makes pollUntil stop.
 type permanentError struct{ error }
 
-// errNotYetStable means that the sidecar is healthy, but not yet for minStableDuration. pollUntil keeps waiting on this
-// error even after its timeout.
+// errNotYetStable means that the sidecar is healthy, but not yet for minSidecarHealthyDuration. pollUntil keeps waiting
+// on this error even after its timeout.
 var errNotYetStable = errors.New("the sidecar has only just started")
 
 // pollUntil calls check until it returns nil or a permanentError, ctx is done, or the timeout expires. Any other error
