@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from ._runtime import AsyncioRuntime, ThreadRuntime, run_blocking
 from ._sidecar import log
-from ._work import require_blocking
+from ._work import require_synchronous_function
 
 
 class EndCallbacks:
@@ -22,7 +22,9 @@ class EndCallbacks:
         self._is_running_predicates: list[Callable[[], bool]] = []
 
     def add(self, callback: Callable[[], object]) -> None:
-        self._pending.append(callback if isinstance(self._runtime, AsyncioRuntime) else require_blocking(callback))
+        self._pending.append(
+            callback if isinstance(self._runtime, AsyncioRuntime) else require_synchronous_function(callback)
+        )
 
     def start_pending(self) -> bool:
         """Starts the callbacks that have not started yet, and returns whether any callback is still running."""

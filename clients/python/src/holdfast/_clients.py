@@ -13,7 +13,7 @@ from ._runtime import ASYNCIO_RUNTIME, THREAD_RUNTIME, run_blocking
 from ._shards import ShardRunner
 from ._sidecar import Sidecar
 from ._term import Term
-from ._work import lock_context_manager, require_blocking
+from ._work import lock_context_manager, require_synchronous_function
 from ._worker import new_worker
 
 T = TypeVar("T")
@@ -89,9 +89,9 @@ class Client:
         The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
         must never run twice, record its completion in the same transaction as its results.
         """
-        work, name = require_blocking(work), key_name(key)
+        work, name = require_synchronous_function(work), key_name(key)
         with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
-            if term := run_blocking(call.acquire_unless_done()):
+            if term := run_blocking(call.acquire_unless_work_already_done()):
                 with _hold_term(term):
                     work(lease_of(term, lock, name))
         return term is not None
@@ -112,7 +112,7 @@ class Client:
 
         If the work returns or raises another exception while it still leads, this resigns and passes that outcome on.
         """
-        work = require_blocking(work)
+        work = require_synchronous_function(work)
         with campaign(self._sidecar, lock) as worker:
             while True:
                 term = run_blocking(await_leadership(worker))
@@ -141,7 +141,7 @@ class Client:
         After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands over each shard once its work has returned,
         and then raises.
         """
-        work = require_blocking(work)
+        work = require_synchronous_function(work)
 
         async def run_round(_: Term, shard: Shard, delay: float) -> None:
             shard.sleep(delay)
@@ -195,7 +195,7 @@ class AsyncClient:
     ) -> bool:
         """Runs work once for all callers of a key, as ``Client.once`` does."""
         name = key_name(key)
-        if term := await KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_done():
+        if term := await KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_work_already_done():
             async with _hold_term_async(term):
                 await work(lease_of(term, lock, name))
         return term is not None

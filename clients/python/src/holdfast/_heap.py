@@ -36,7 +36,7 @@ def busy_threads(may_belong_to_work: Callable[[Future], bool]) -> dict[int, Thre
     calls = [describe_call(_work_item_values(item), is_pool=True) for item in items]
     if workers := list(filter(_runs_anyio_job, threads.values())):
         calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_belong_to_work(each)])
-        calls += [ThreadCall([], [], True) for worker in workers if not _has_known_job_layout(worker)]
+        calls += [ThreadCall([], [], True) for worker in workers if not _has_known_anyio_job_layout(worker)]
 
     def is_idle(thread: threading.Thread | None) -> bool:
         if type(thread).__module__.startswith("anyio"):
@@ -65,7 +65,7 @@ def _runs_anyio_job(thread: Any) -> bool:
     return type(thread).__module__.startswith("anyio") and getattr(thread.queue, "unfinished_tasks", 1) > 0
 
 
-def _has_known_job_layout(worker: Any) -> bool:
+def _has_known_anyio_job_layout(worker: Any) -> bool:
     """Returns whether an AnyIO worker thread still uses the job tuple that ``_anyio_calls`` looks for.
 
     If AnyIO has changed it, finding no job does not prove that none is running.

@@ -117,18 +117,18 @@ class KeyCall:
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._qualified_key_ids))))
         return term
 
-    async def acquire_unless_done(self) -> Term | None:
+    async def acquire_unless_work_already_done(self) -> Term | None:
         """Acquires the key for ``once``, however long that takes. Returns None if another caller has done the work."""
         if not self._keep_for:
             raise HoldfastError("keep_for is None; use one second to 24 hours")
         while True:
             with contextlib.suppress(HeldError):
-                return await self._require_one_holder(await self.acquire())
+                return await self._require_single_holder_lock(await self.acquire())
             if self._last_response.body.get("keptForMs"):
                 return None
             await self._sidecar.sleep(2 * RETRY_DELAY)
 
-    async def _require_one_holder(self, term: Term) -> Term:
+    async def _require_single_holder_lock(self, term: Term) -> Term:
         """Releases the key and raises if the lock has several holders. Only such a lock's grants have a slot."""
         if "slot" in term.grant:
             await term.release()
@@ -147,7 +147,7 @@ class KeyCall:
             not self._wait and "keys" not in self._body_without_wait,
             False,
         )
-        return await self._wait_in_queues() or await self._make_final_attempt(final_queue)
+        return await self._wait_in_queues() or await self._try_once_after_queue_timeout(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
         """Returns this call's queue of one kind for one key. Callers that hold another key have their own queues."""
@@ -182,7 +182,7 @@ class KeyCall:
             for queue in queues:
                 queue.leave(self._waiter)
 
-    async def _make_final_attempt(self, final_queue: KeyQueue) -> Term:
+    async def _try_once_after_queue_timeout(self, final_queue: KeyQueue) -> Term:
         """Sends one non-waiting request for a call whose wait ran out in a local queue, or reuses a recent refusal.
 
         The call cannot simply fail, because only the sidecar knows whether the key is held.
@@ -208,7 +208,7 @@ class KeyCall:
             await self._limiter.reserve_keys(
                 self._waiter, self._retry_deadline(), has_priority=self._holds_other_key or not self._blocking
             )
-            return await (self._send_with_probe() if self._blocking else self._try_acquire())
+            return await (self._send_non_waiting_first_if_busy() if self._blocking else self._try_acquire())
         except (HeldError, UnavailableError) as error:
             if queue and isinstance(error, HeldError):
                 queue.last_refusal = FailedOutcome(str(error), self._last_response, now())
@@ -216,7 +216,7 @@ class KeyCall:
                 queue.last_failure = FailedOutcome(str(error), self._last_response, now())
             raise
 
-    async def _send_with_probe(self) -> Term:
+    async def _send_non_waiting_first_if_busy(self) -> Term:
         """Sends the call's request. If many calls are in flight, it first sends a non-waiting probe.
 
         A probe is an acquire request that does not wait. The waiting request follows only if the key turns out to be
@@ -228,11 +228,11 @@ class KeyCall:
             needs_probe = (
                 len(self._limiter.calls_in_flight) > _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE and not self._holds_other_key
             )
-            return (await self._send_probe() if needs_probe else None) or await self._acquire_with_retries()
+            return (await self._send_non_waiting_probe() if needs_probe else None) or await self._acquire_with_retries()
         finally:
             self._limiter.calls_in_flight.discard(self._waiter)
 
-    async def _send_probe(self) -> Term | None:
+    async def _send_non_waiting_probe(self) -> Term | None:
         """Sends a non-waiting request. Returns None if it was refused and the call must send its waiting request."""
         queue, is_final_attempt = (
             self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE),
@@ -295,7 +295,9 @@ class KeyCall:
                     Request("POST", self._path, earlier), PING_TIMEOUT, is_long_running=True
                 )
             else:
-                response = await (self._recover_lease(earlier) if earlier else self._send_new_request(wait_fields))
+                response = await (
+                    self._fetch_lease_after_lost_response(earlier) if earlier else self._send_new_request(wait_fields)
+                )
             self._last_response, elapsed = response, now() - self._started_at
             if response.status:
                 self._unanswered_body = None
@@ -329,7 +331,7 @@ class KeyCall:
         request = Request("POST", self._path, self._unanswered_body, f"Holdfast-Pid: {os.getpid()}\r\n")
         return await self._sidecar.send(request, left + PING_TIMEOUT, is_long_running=True)
 
-    async def _recover_lease(self, original: Json) -> Response:
+    async def _fetch_lease_after_lost_response(self, original: Json) -> Response:
         """Fetches the lease of a request whose response was lost, without waiting again.
 
         It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the

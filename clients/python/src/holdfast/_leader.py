@@ -10,7 +10,7 @@ from ._worker import Worker, new_worker
 
 # A leader's work that returns within this many seconds causes a warning. It has probably started a background task and
 # returned, which gives up the leadership.
-_EARLY_RETURN_THRESHOLD = 1.0
+_EARLY_RETURN_WARNING_SECONDS = 1.0
 
 
 @contextlib.contextmanager
@@ -44,7 +44,7 @@ async def await_leadership(worker: Worker) -> Term:
     first_poll_at = now() + term.refresh_interval(POLLS_PER_LEASE, worker.poll_after)
     try:
         term.cleanups.append(
-            sidecar.runtime.start_persistent(lambda: _poll_during_term(worker, term, changed, first_poll_at))
+            sidecar.runtime.start_shielded(lambda: _poll_during_term(worker, term, changed, first_poll_at))
         )
         term.start_watchdog()
     except BaseException:  # Thread.start blocks, so a signal handler may raise an exception during it.
@@ -58,7 +58,7 @@ def warn_on_early_return(worker: Worker, term: Term) -> Iterator[None]:
     """Warns once if a leader's work returns almost immediately, although it was not told to stop."""
     started_at = now()
     yield
-    if now() - started_at < _EARLY_RETURN_THRESHOLD and not term.stop_error():
+    if now() - started_at < _EARLY_RETURN_WARNING_SECONDS and not term.stop_error():
         worker.warn_once(
             "%s: the work has returned at once, so this process no longer leads; if it starts a scheduler or another"
             " task in the background, stop that with lease.on_end, and wait in the work until the lease ends"

@@ -18,7 +18,7 @@ from ._stream import EventStream
 
 # How many seconds the batcher collects polls before it sends them. Workers whose polls are due at the same time all
 # wake up within this delay.
-_BATCH_DELAY = 0.005
+_POLL_BATCHING_DELAY = 0.005
 
 # The batchers, by sidecar URL and event loop (None for threads). Each loop has its own, so that a blocked loop does not
 # delay the polls of others.
@@ -70,7 +70,7 @@ class PollBatcher:
         if self._is_closed:
             return False
         if len(self._wake_callback_by_lock) > 1 and next(self._start_once, False):
-            self._stop_sending = self._sidecar.runtime.start_persistent(self._send_loop)
+            self._stop_sending = self._sidecar.runtime.start_shielded(self._send_loop)
             self.stream.start()
         return True
 
@@ -128,7 +128,7 @@ class PollBatcher:
             if not self._pending:
                 await sleep_or_wake(REQUEST_TIMEOUT, self._poll_added)
                 continue
-            await self._sidecar.sleep(_BATCH_DELAY)
+            await self._sidecar.sleep(_POLL_BATCHING_DELAY)
             taken = [self._pending.popleft() for _ in range(len(self._pending))]
             if self.stream.is_running() and (polls := [each for each in taken if not each.is_finished]):
                 await self._send_batch(polls)

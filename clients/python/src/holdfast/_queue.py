@@ -26,11 +26,12 @@ from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
 _MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
-_PRIORITY_ONLY_POD_KEYS = 100  # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
+# The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
+_KEYS_RESERVED_FOR_PRIORITY_CALLS = 100
 _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
 # The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
 # for some other key.
-_MULTI_KEY_ONLY_PERMITS = 64
+_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64
 _MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, new calls without priority must wait.
 _random = random.SystemRandom()
 
@@ -103,7 +104,7 @@ class KeyQueue:
         """
         self._waiters[waiter] = None
         shared = self._borrowed_permits_by_queue
-        limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _MULTI_KEY_ONLY_PERMITS)
+        limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
         if self._permit_count() < min(len(self._waiters), self._max_permits) and sum(shared.copy().values()) < limit:
             shared[self] = min(shared.get(self, 0) + 1, self._max_permits - self._initial_permits)
             self._wake_permit_holders()
@@ -155,11 +156,15 @@ class CallLimiter:
             or self._regular_waiters
             or not self._can_grant_reservation(waiter, has_priority=has_priority)
         ):
-            if not has_priority and not self._has_room(waiter, has_priority=False) and self._all_calls_fit():
+            if (
+                not has_priority
+                and not self._fits_pod_key_limit(waiter, has_priority=False)
+                and self._all_calls_fit_pod_key_limit()
+            ):
                 # The call needs some of the keys that are set aside for priority calls. Let it use them if, after a
                 # short delay, the keys of all running and waiting calls still fit into the pod's limit.
                 await waiter.wait(lambda: False, now() + RETRY_DELAY)
-                has_priority = self._all_calls_fit()
+                has_priority = self._all_calls_fit_pod_key_limit()
             waiting = self._priority_waiters if has_priority else self._regular_waiters
             waiting[waiter] = None
             if not await waiter.wait(
@@ -205,13 +210,13 @@ class CallLimiter:
 
     def _can_grant_reservation(self, waiter: Waiter, *, has_priority: bool) -> bool:
         is_throttled = not has_priority and len(self._pending_cancellations) >= _MAX_PENDING_CANCELLATIONS
-        return not is_throttled and self._has_room(waiter, has_priority=has_priority)
+        return not is_throttled and self._fits_pod_key_limit(waiter, has_priority=has_priority)
 
-    def _has_room(self, waiter: Waiter, *, has_priority: bool) -> bool:
-        limit = _MAX_POD_KEYS - (0 if has_priority else _PRIORITY_ONLY_POD_KEYS)
+    def _fits_pod_key_limit(self, waiter: Waiter, *, has_priority: bool) -> bool:
+        limit = _MAX_POD_KEYS - (0 if has_priority else _KEYS_RESERVED_FOR_PRIORITY_CALLS)
         return sum(self._keys_in_use.copy().values()) + waiter.key_count <= limit
 
-    def _all_calls_fit(self) -> bool:
+    def _all_calls_fit_pod_key_limit(self) -> bool:
         demand = self._keys_in_use_or_waiting
         return len(demand) <= _MAX_POD_KEYS and sum(demand.copy().values()) <= _MAX_POD_KEYS
 

@@ -31,7 +31,7 @@ class ConnectionFailure(Exception):
         self.reason = reason
 
 
-def call_socket(call: Callable[..., T], *args: object) -> T:
+def call_wrapping_socket_errors(call: Callable[..., T], *args: object) -> T:
     """Calls a socket function and wraps its errors in ``ConnectionFailure``. Errors from signal handlers propagate."""
     try:
         return call(*args)
@@ -129,7 +129,7 @@ class ThreadRuntime:
         thread.start()
         return thread.is_alive
 
-    def start_persistent(self, job: Job) -> Callable[[], object]:
+    def start_shielded(self, job: Job) -> Callable[[], object]:
         """Runs a job in a new thread. The returned cancel function does nothing, so the job must exit by itself."""
         self.start(job)
         return lambda: None
@@ -165,8 +165,8 @@ class ThreadRuntime:
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)
         if connect_to:
-            call_socket(sock.connect, connect_to)
-        call_socket(sock.sendall, data)
+            call_wrapping_socket_errors(sock.connect, connect_to)
+        call_wrapping_socket_errors(sock.sendall, data)
 
     async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
         """Returns the received bytes, empty bytes if the connection was closed, or None after the timeout."""
@@ -223,18 +223,18 @@ class AsyncioRuntime:
         task = self._create_task(job)
         return lambda: not task.done()
 
-    def start_restarting(self, job: Job) -> RestartingTask:
+    def start_restarting_on_cancel(self, job: Job) -> RestartingTask:
         return RestartingTask(lambda: self._create_task(job))
 
-    def start_persistent(self, job: Job) -> Callable[[], object]:
+    def start_shielded(self, job: Job) -> Callable[[], object]:
         """Starts a job that survives outside cancellation, and returns the function that cancels it."""
-        return self.start_restarting(job).cancel
+        return self.start_restarting_on_cancel(job).cancel
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
-        """Like ``start_persistent``, but starts the job after a delay."""
+        """Like ``start_shielded``, but starts the job after a delay."""
         cancels: list[Callable[[], object]] = []
         cancels.append(
-            asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.start_persistent(job))).cancel
+            asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.start_shielded(job))).cancel
         )
         return lambda: cancels[-1]()
 
@@ -266,7 +266,7 @@ class AsyncioRuntime:
 
 def _receive(sock: socket.socket) -> bytes | None:
     try:
-        return call_socket(sock.recv, 65536)
+        return call_wrapping_socket_errors(sock.recv, 65536)
     except ConnectionFailure as failure:
         if isinstance(failure.reason, TimeoutError | BlockingIOError):
             return None

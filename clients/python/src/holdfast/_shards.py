@@ -57,7 +57,7 @@ class ShardRunner:
             self._stop()
             # Drain in a separate task, so that a second cancellation does not stop the renewals.
             if isinstance(self._sidecar.runtime, AsyncioRuntime):
-                draining = self._sidecar.runtime.start_restarting(self._finish_work_and_resign)
+                draining = self._sidecar.runtime.start_restarting_on_cancel(self._finish_work_and_resign)
                 await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.fork_detector.is_forked():
                 run_despite_signals(self._finish_work_and_resign)
@@ -87,7 +87,7 @@ class ShardRunner:
             )
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._shard_count, grant["shardSelector"])
-            self._sidecar.runtime.start_persistent(functools.partial(self._run_term, term, shard))
+            self._sidecar.runtime.start_shielded(functools.partial(self._run_term, term, shard))
 
     async def _run_term(self, term: Term, shard: Shard) -> None:
         """Runs the work of a newly granted shard until it fails or must stop, and then releases the shard."""
@@ -118,7 +118,7 @@ class ShardRunner:
                 backoff, delay = 0, 1
         # Also catch SystemExit and a CancelledError from another task, which would end this thread or task silently.
         except BaseException as error:
-            if isinstance(self._sidecar.runtime, AsyncioRuntime) and _must_propagate(error):
+            if isinstance(self._sidecar.runtime, AsyncioRuntime) and _is_cancellation_or_exit(error):
                 raise
             if term.stop_error():
                 term.log_stop_reason(error)
@@ -150,7 +150,7 @@ class ShardRunner:
             await sleep_or_wake(RETRY_DELAY, self._state_changed)
 
 
-def _must_propagate(error: BaseException) -> bool:
+def _is_cancellation_or_exit(error: BaseException) -> bool:
     """Returns whether an exception is a cancellation of the current task or an exit, and not a failure of the work."""
     if isinstance(error, asyncio.CancelledError):
         task = asyncio.current_task()

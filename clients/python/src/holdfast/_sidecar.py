@@ -17,7 +17,7 @@ from urllib.parse import quote
 
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, UnavailableError
-from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_socket, sleep_or_wake
+from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_wrapping_socket_errors, sleep_or_wake
 
 REQUEST_TIMEOUT = 10.0
 RETRY_DELAY = 0.1
@@ -129,7 +129,7 @@ class Sidecar:
         try:
             sock, address = self._idle_sockets.pop(), None
         except IndexError:
-            sock, address = call_socket(socket.socket), self._address
+            sock, address = call_wrapping_socket_errors(socket.socket), self._address
         body = json.dumps(request.body) if request.body else ""
         head = f"{request.method} {request.path} HTTP/1.1\r\nHost: {self._address[0]}\r\nContent-Length: {len(body)}"
         try:

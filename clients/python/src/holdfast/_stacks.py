@@ -119,7 +119,7 @@ def callback_contexts(future: Future) -> list[Context]:
     return [context for _, context in getattr(future, "_callbacks", None) or ()]
 
 
-def is_abandoned(future: Future) -> bool:
+def has_no_awaiting_task(future: Future) -> bool:
     """Returns whether no task awaits the future any more, as after a cancellation or a failed ``gather``."""
     if not hasattr(future, "_callbacks"):
         return future.done()

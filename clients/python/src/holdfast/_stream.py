@@ -5,7 +5,7 @@ import socket
 from collections.abc import Callable
 
 from ._fork import ForkDetector
-from ._runtime import ConnectionFailure, call_socket
+from ._runtime import ConnectionFailure, call_wrapping_socket_errors
 from ._sidecar import REQUEST_TIMEOUT, Request, Sidecar
 
 
@@ -66,7 +66,7 @@ class EventStream:
         """Writes a blank line to the stream, which tells the sidecar that this process is exiting cleanly."""
         if self._socket and self.is_running():
             with contextlib.suppress(ConnectionFailure):
-                call_socket(self._socket.send, b"\r\n")
+                call_wrapping_socket_errors(self._socket.send, b"\r\n")
 
     def close(self) -> None:
         """Closes the stream, and must only be called after all work has returned.
@@ -76,4 +76,4 @@ class EventStream:
         self._is_closed = True
         if self._socket and not self.fork_detector.is_forked():
             with contextlib.suppress(ConnectionFailure):
-                call_socket(self._socket.shutdown, socket.SHUT_RDWR)
+                call_wrapping_socket_errors(self._socket.shutdown, socket.SHUT_RDWR)

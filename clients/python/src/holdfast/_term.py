@@ -22,7 +22,7 @@ _HANDING_OVER_REASON = "this pod is handing over"
 _CANCELLATION_GRACE_PERIOD = 0.1
 # How many seconds work may keep running after its validity has expired before a warning is logged. After a process
 # pause, the lease has already expired when the work first has a chance to notice.
-_OVERRUN_GRACE_PERIOD = 1.0
+_WORK_AFTER_EXPIRY_WARNING_DELAY = 1.0
 
 
 class Term:
@@ -170,13 +170,13 @@ class Term:
         """
         if not self._has_watchdog:
             self._has_watchdog = True
-            self.cleanups.append(self._sidecar.runtime.start_persistent(self._run_watchdog))
+            self.cleanups.append(self._sidecar.runtime.start_shielded(self._run_watchdog))
 
     async def _run_watchdog(self) -> None:
         while not self.stop_error():
             await sleep_or_wake(self.validity.schedule_next_check(), self._state_changed)
         valid_at = now()
-        while not self.is_released and now() - valid_at < _OVERRUN_GRACE_PERIOD:
+        while not self.is_released and now() - valid_at < _WORK_AFTER_EXPIRY_WARNING_DELAY:
             self._callbacks.start_pending()
             await sleep_or_wake(RETRY_DELAY, self._state_changed)
             if self.is_held():

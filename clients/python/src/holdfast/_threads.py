@@ -13,7 +13,7 @@ from contextvars import Context, ContextVar
 
 from . import _heap, _stacks
 from ._clock import now
-from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, is_abandoned
+from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, has_no_awaiting_task
 
 # The WorkThreadTracker of each ``with`` block that holds a lock and encloses the current code. Tasks inherit this
 # variable, and most APIs that run a call in a thread copy it.
@@ -61,7 +61,7 @@ class WorkThreadTracker:
             self._validity_reader_threads.discard(ident)
             self.blocking_call_threads.discard(ident)
 
-    def add_validity_reader(self) -> None:
+    def record_thread_read_validity(self) -> None:
         """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
         self._validity_reader_threads.add(threading.get_ident())
 
@@ -88,7 +88,7 @@ class WorkThreadTracker:
             return _stacks.busy_threads()
         started_at = now()
         calls = _heap.busy_threads(
-            lambda future: future.cancelled() or self._owns_any_context(callback_contexts(future))
+            lambda future: future.cancelled() or self._is_any_context_from_work(callback_contexts(future))
         )
         self._next_search_at = now() + 3 * (
             now() - started_at
@@ -99,10 +99,10 @@ class WorkThreadTracker:
         """Decides whether a call in another thread belongs to this term's work."""
         if self._entered_at is None:
             return LeftoverWork.NONE
-        if self._owns_any_context(call.contexts):
+        if self._is_any_context_from_work(call.contexts):
             # The call only counts as part of the work if nothing awaits it any more. A task that still awaits it may be
             # a long-lived background task that the work happened to start.
-            belongs_to_work = any(future in initial_futures and is_abandoned(future) for future in call.futures)
+            belongs_to_work = any(future in initial_futures and has_no_awaiting_task(future) for future in call.futures)
             return LeftoverWork.CONFIRMED if belongs_to_work else LeftoverWork.POSSIBLE
         if call.contexts:
             return LeftoverWork.NONE
@@ -116,9 +116,9 @@ class WorkThreadTracker:
 
     def _may_be_awaited_by_work(self, future: Future) -> bool:
         contexts = callback_contexts(future)
-        return not future.done() and (not contexts or self._owns_any_context(contexts))
+        return not future.done() and (not contexts or self._is_any_context_from_work(contexts))
 
-    def _owns_any_context(self, contexts: list[Context]) -> bool:
+    def _is_any_context_from_work(self, contexts: list[Context]) -> bool:
         """Returns whether any of the contexts was inherited from this term's work."""
         return any(self in context.get(_enclosing_trackers, ()) for context in contexts)
 

@@ -63,16 +63,16 @@ class Validity:
         if left > self.max_validity / 2:
             self._accumulated_stall, delay = 0, left - self.max_validity / 2
         else:
-            self._accumulated_stall, delay = self._total_stall(), min(left, self.max_validity / 20)
+            self._accumulated_stall, delay = self._total_process_stall_seconds(), min(left, self.max_validity / 20)
         self._check_due_at = now() + delay
         return delay
 
-    def _total_stall(self) -> float:
+    def _total_process_stall_seconds(self) -> float:
         """Returns how long this process has been stalled since renewals became overdue."""
         return self._accumulated_stall + max(0, now() - self._check_due_at)
 
     def expiry_reason(self) -> str:
-        if (stall := self._total_stall()) > self.max_validity / 4:
+        if (stall := self._total_process_stall_seconds()) > self.max_validity / 4:
             return (
                 f"this process was blocked or paused for at least {stall:.1f} s, so it could not renew the lease;"
                 " move blocking calls off the event loop, or give the process more CPU"

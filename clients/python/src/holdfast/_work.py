@@ -20,7 +20,7 @@ _COROUTINE_ERROR_MESSAGE = "the work is a coroutine function, which Client would
 _GENERATOR_ERROR_MESSAGE = "the work is a generator, whose body would run after the release; use a with block inside it"
 
 
-def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
+def require_synchronous_function(work: Callable[P, R]) -> Callable[P, R]:
     """Raises ``HoldfastError`` if ``work`` is a coroutine or generator function, and otherwise returns a wrapper.
 
     The wrapper also checks the result, because a lambda or a decorator can hide the kind of the function.
@@ -37,7 +37,7 @@ def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
             raise HoldfastError(_COROUTINE_ERROR_MESSAGE)
         is_lazy = inspect.isgenerator(result) or inspect.isasyncgen(result)
         if is_lazy or isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
-            require_blocking(inspect.unwrap(work))
+            require_synchronous_function(inspect.unwrap(work))
         return result
 
     return run
@@ -59,7 +59,7 @@ class LockContextManager(Generic[T]):
         return self._manager.__exit__(kind, error, traceback)
 
     def __call__(self, work: Callable[P, R]) -> Callable[P, R]:
-        run = require_blocking(work)
+        run = require_synchronous_function(work)
 
         @functools.wraps(work)
         def guarded(*args: P.args, **kwargs: P.kwargs) -> R:
