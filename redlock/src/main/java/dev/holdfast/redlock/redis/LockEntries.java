@@ -216,8 +216,9 @@ public final class LockEntries {
     }
 
     /**
-     * Whether one Redis node's entry shows that the lease has ended there: the entry's token is at least the given one,
-     * and the entry no longer belongs to that lease.
+     * Whether one Redis node's entry shows that the lease with this holder name and token has ended there. An entry
+     * that nobody holds needs at least that token, and must not name a lease that a pause marker has replaced. A held
+     * entry needs a strictly greater token and a different holder.
      */
     private static boolean provesLeaseEnded(Matcher entry, String name, long token) {
         String holder = entry.group("holder");
