@@ -5,87 +5,95 @@ info:
   summary: Does this pod hold the lock, with which fencing token, and for how long?
   description: |
     The sidecar serves this API to the containers of its own pod, on 127.0.0.1 only. You need it if your language has no client. To do some
-    work only while your pod holds the lock `payments`, read your clock, and then send this request:
+    work only while your pod holds the lock `payments`, note the time on your monotonic clock, and then send this request:
 
     ```sh
     curl http://127.0.0.1:4040/v1/locks/payments
     ```
 
     In the pod that holds the lock, the response has `"held": true`, a `fencingToken`, and `validForMs`. You may work until `validForMs` has
-    passed, counted from your clock reading. Check that deadline before each guarded action, send `fencingToken` with each write to your
+    passed, counted from the time that you noted. Check that deadline before each guarded action, send `fencingToken` with each write to your
     database, and repeat the request before the deadline. In the other pods, the response has `"held": false`, and `holder` names the holder.
 
     ## Validity
 
-    `validForMs` is the validity: no other pod holds the lock before this time has passed, however the lock changes hands. The sidecar computes
-    each response as it writes it, so it never reports an expired lock as held, even without a network.
+    `validForMs` is the validity: no other pod holds the lock before this time has passed, even in a hand-over or a failover. The sidecar computes
+    the validity at the moment when it writes the response, so it never reports an expired lock as held, even if it cannot reach the Redis nodes.
 
-    Only you can end the validity earlier: by `resign` with the token, by releasing a key, or by exiting because your pod ends. In the last case, the
-    next holder waits at least for the rest of the validity or for the lock's `lockDelay`, whichever is shorter. That protects a query that
-    outlives your process.
+    Only your application can cut the validity short: it calls `resign` with the token, releases a key, or exits because its pod terminates.
+    If it exits, the next holder waits at least for the rest of the validity or for the lock's `lockDelay`, whichever is shorter. This wait protects
+    a database query that is still running after your process has exited.
 
     ## When the sidecar restarts
 
-    If only the sidecar restarts, after a crash or for an upgrade, your connections end, and new ones are refused for a moment. Every
-    `validForMs` that you have received still holds, so keep working until it has passed, and repeat your call. The new sidecar process resumes
+    If only the sidecar restarts, after a crash or for an upgrade, your connections close, and new ones are refused for a moment. Every
+    `validForMs` that you have received remains valid, so keep working until it has passed, and repeat your call. The new sidecar process resumes
     the leases before it sends its first response:
 
     - Locks, shards and keys keep their `fencingToken`. Keys also keep their `leaseId`, deadline, `requestId` and Dapr's `lockOwner`.
-    - A lease is not resumed if it has expired meanwhile, if the sidecar could not save it, or if the application has changed the sidecar's file.
-    - A key that you got with `hold` ends with its stream. The new process releases the key when the last `validForMs` has certainly passed.
+    - A lease is not resumed if it has expired meanwhile, if the sidecar could not save it, or if the application has changed the file in which the sidecar saves its leases.
+    - You lose a key that you acquired with `hold`, because the restart closes its stream. The new sidecar process releases the key when the last `validForMs` has certainly passed.
     - If you acquired a key with `autoRenew` less than 5 seconds before the restart, and have not used its `leaseId` yet, the sidecar cannot know
       whether you got the response. Use the `leaseId` or repeat the `requestId` within one `leaseDuration` after the restart, or the key is released.
-    - The new process knows nothing of calls that were waiting, or of a `requestId` whose lease had ended.
+    - The new sidecar process does not remember calls that were waiting, or the `requestId` of a lease that had already ended.
 
     ## Connections
 
     At most 2000 connections can be open at once. To make room for a new one, the sidecar closes the oldest connection that is idle or has an
-    unfinished request. It never closes a connection whose call is running, waiting or streaming. If all connections have such a call, it closes
-    the new one. It also closes any connection that has been idle for two minutes.
+    unfinished request. It never closes a connection whose call is running, waiting or streaming. If all connections have such a call, the sidecar closes
+    the new connection. The sidecar also closes any connection that has been idle for two minutes.
 
-    The sidecar closes your connection if you take more than 10 seconds to send a request, counted from its first byte. Unfinished requests and
-    unread responses may use 3 MiB of memory together, and beyond that the sidecar closes the oldest such connection. In both cases, if the sidecar was
-    waiting for the request's body, it first responds with status 408 or 503. The call has then not run, so you can send it again.
+    Two more limits make the sidecar close a connection:
+
+    | limit | connection that is closed | status |
+    |---|---|---|
+    | A request must arrive completely within 10 seconds of its first byte. | the connection of the slow request | 408 |
+    | Unfinished requests and unread responses may use 3 MiB of memory together. | the oldest connection that has an unfinished request or an unread response | 503 |
+
+    The sidecar sends this status before it closes the connection, but only if it was waiting for the request's body. If you receive the status,
+    the call has not run, so you can send it again.
 
     ## Requests and responses
 
     In a request, you may also write a boolean as `True`, `TRUE` or `1`, and a whole number as `7.0` or `"7"`. The body `null` counts as no body.
-    Read every integer into 64 bits, because fencing tokens need more than 32. They are below 2^53, so a double holds them exactly.
+    Parse every integer as a 64-bit number, because fencing tokens do not fit into 32 bits. Tokens are below 2^53, so a double holds them exactly.
     Ignore fields of a response that you do not know, because a newer sidecar may add some.
 
-    A copy of a pod that `kubectl debug` has made takes no lock. Its sidecar responds to each call about a lock, a key or a lease with status 503, and
+    If you copy a pod with `kubectl debug`, the copy acquires no locks. The copy's sidecar responds to each call about a lock, a key or a lease with status 503, and
     the response explains why.
 servers:
   - url: http://127.0.0.1:4040
 tags:
   - name: locks
     description: |
-      The sidecar campaigns for the locks of mode Leader by itself. It acquires shards only while you poll for them.
+      The sidecar tries to acquire locks of mode Leader by itself, without a request from you. It acquires shards only while you *poll*, which means
+      that you regularly request the lock's state.
 
       A request applies to the whole pod, unless it has the header `Holdfast-Worker`. With that header it applies to one *worker*, such as one
-      process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker follows these steps:
+      process of a web server. A *term* is the time for which one holder has the lock with one fencing token. The sidecar assigns each term and each shard
+      to one worker, and the pod's other workers wait as standbys. A worker follows these steps:
 
       1. It opens `/events` as its dedicated connection, and opens that connection again if the sidecar closes it.
       2. It polls the lock's state at once, after each event, and when `pollAfterMs` has passed. Only a poll gives the worker validity. If a response took longer than `pollAfterMs`, the worker polls once more before it starts its work.
-      3. It sends the tokens of its terms in `Holdfast-Tokens` until the work of those terms has stopped. Then it resigns with the token.
+      3. While it works in a term, it sends that term's fencing token in the header `Holdfast-Tokens` of each poll. When the work has stopped, it calls `resign` with the token.
       4. It closes its connection only after its work has stopped. If its process exits normally but cannot resign, it first sends a line break (CRLF) on that connection, so that the exit does not count as a crash.
 
       | if a worker | then |
       |---|---|
-      | stops polling | Its validity is no longer extended. When one lease and then `lockDelay` have passed since its last poll, another worker or another pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
-      | closes its connection without resigning | The sidecar assumes a crash. A worker of this pod that first appears after the crash continues the term at once, with the same token. |
-      | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This does not apply with `WhenHeld`, or if the worker sent the line break at least a second into its term. |
-      | is the last worker of its pod to end or to stop polling | The pod hands over when the term has ended and another pod waits. The pod gives up its shards in any case. If a request without a worker's id makes the pod take shards again, those shards go back to the other pods, if there are any. |
-      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within the same limit. Neither rule applies under `holdfast-run`, or if the hand-over is caused by a pause, `maxHold`, a failed `appHealth` or the pod's end. |
+      | stops polling | Its validity is no longer extended. When `leaseDuration` plus `lockDelay` have passed since its last poll, another worker or another pod gets the lock with a new token. In a pod with [`WhenHeld`](jobs.md), the sidecar instead keeps the lock and the token for the pod's next worker. |
+      | closes its connection without resigning | The sidecar assumes a crash. If a new worker starts in this pod before the crashed worker's validity expires, the new worker continues the term at once, with the same token. Workers that were already waiting do not continue it. |
+      | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This rule does not apply with `WhenHeld`. An exit does not count as a crash if the worker sent the line break of step 4 at least a second after its term began. |
+      | exits or stops polling, and its pod has no other worker | The pod hands a Leader lock over once the term has ended and another pod is waiting. The pod gives up its shards even if no other pod is waiting. A later request without `Holdfast-Worker` can make the pod acquire shards again, but the pod then hands them back to the other pods, if there are any. |
+      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within the same limit. Neither rule applies under `holdfast-run`, or if the hand-over is caused by a pause, `maxHold`, a failed `appHealth` or the pod's termination. |
   - name: processes
     description: |
-      A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. That costs
-      the sidecar far less CPU. The process has a random id, and one worker for each lock. All rules for workers still apply to each worker, and
+      A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. This costs
+      the sidecar far less CPU than separate requests and connections. The process has a random id, and one worker for each lock. All rules for workers still apply to each worker, and
       each worker resigns by itself.
 
       1. Open `/events` of the process instead of `/events` of each lock, and open it again if the sidecar closes it.
-      2. Collect the polls that become due within a few milliseconds, and send them in one request. Send only one such request at a time. Never send a poll that the worker itself has not asked for.
-      3. When a worker has finished its work and ends, send `ended` for it. Close the connection only after the work of all workers has stopped.
+      2. Collect the polls that become due within a few milliseconds, and send them in one request. Send only one such request at a time. Include a poll for a worker only when that worker has requested one.
+      3. When a worker has finished its work and exits, send an entry with `"ended":true` for that worker. Close the connection only after the work of all workers has stopped.
 
       Sidecars of 0.0.5 and older respond to these calls with 404. Each worker must then use the calls of its own lock.
   - name: keys
@@ -95,7 +103,7 @@ tags:
   - name: leases
     description: These calls read, renew and release the keys that you hold. Each lease has the id that `acquire` returned.
   - name: drop-ins
-    description: These calls imitate other sidecars, so that programs written for those sidecars work unchanged.
+    description: These calls implement the APIs of the leader-elector sidecars and of Dapr's locks, so that programs written for those APIs work unchanged.
   - name: description
 paths:
   /v1/locks:
@@ -103,7 +111,7 @@ paths:
       operationId: listLocks
       tags: [locks]
       summary: The state of every lock of this pod
-      description: For a lock of mode Shards, this call does not count as polling and guarantees nothing, so each `validForMs` of that lock is 0.
+      description: For a lock of mode Shards, this call does not count as a poll and grants no validity, so each `validForMs` of that lock is 0.
       responses:
         "200":
           description: One state per lock, by name.
@@ -125,9 +133,10 @@ paths:
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
       description: |
-        For mode Shards, the response lists the shards of this pod. The pod gets shards only while it polls. The first response comes when the other pods can see
-        this pod, after 5 seconds at most, and usually lists no shards yet. The pod hands its shards over 10 seconds after your last request, or after one lease if that is longer.
-        A worker gets each response at once, and sees only its own shards. For a worker, `finished` and `more` apply only to that worker.
+        For mode Shards, the response lists the shards of this pod. The pod gets shards only while it polls. The sidecar delays its first response until the other pods can see
+        that this pod wants shards, for 5 seconds at most. That response usually lists no shards yet. If you stop polling, the pod hands its shards over 10 seconds after your last request, or after one `leaseDuration` if that is longer.
+
+        A request with `Holdfast-Worker` gets its response at once, and the response lists only that worker's shards. The parameters `finished` and `more` then apply only to that worker.
       parameters:
         - $ref: "#/components/parameters/Worker"
         - $ref: "#/components/parameters/Tokens"
@@ -139,13 +148,13 @@ paths:
           example: held
         - name: timeout
           in: query
-          description: From 1ms to 5m, and 30s by default. Only with `until`.
+          description: How long to wait for the lock, from 1ms to 5m. The default is 30s. Only with `until`.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 30s
         - name: finished
           in: query
           description: |
-            Only for mode Shards, and false by default. With true, you say that you are working on no shard at the moment. Shards that must move to another pod are then released at once, so `leaving` is empty. Send
+            Only for mode Shards, and false by default. Send true to report that you are not working on any shard at the moment. Shards that must move to another pod are then released at once, so `leaving` is empty. Send
             true only if one loop does all the work of this pod.
           schema: {type: boolean}
         - name: more
@@ -171,10 +180,10 @@ paths:
     get:
       operationId: getLockStatus
       tags: [locks]
-      summary: The state of a lock, without asking for it
+      summary: The state of a lock, without counting as a poll
       description: |
-        Use this call for status pages and health checks. It does not make the pod take shards, delays no hand-over, and does not count as a sign that the application
-        works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
+        Use this call for status pages and health checks. Unlike a poll, it does not make the pod acquire shards, does not delay a hand-over, and does not show the sidecar that the application
+        is running. It grants no validity, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -195,7 +204,7 @@ paths:
       tags: [locks]
       summary: Whether another pod could take over
       description: |
-        A leader that cannot do its work can use this call to decide whether resigning would help. The sidecar asks the Redis nodes.
+        A leader that cannot do its work can use this call to decide whether resigning would help. The sidecar queries the Redis nodes for waiting pods.
         Only for mode Leader. Sidecars of 0.0.6 and older respond with 404.
       responses:
         "200":
@@ -242,8 +251,8 @@ paths:
       tags: [locks]
       summary: Whether a pod of this cluster holds the lock, as a status code
       description: |
-        Use this call for cron jobs and load balancers if clusters share the lock. For a lock that is not shared, every holder is in this cluster. The response guarantees nothing,
-        so do not guard work with it. If this pod does not hold the lock, the sidecar asks the Redis nodes, which takes half a second if one of them does not respond.
+        Use this call if [several clusters share the lock](clusters.md), and a cron job or a load balancer must know which cluster has the holder. For a lock that is not shared, every holder is in this cluster. The response grants no validity,
+        so do not guard work with it. If this pod does not hold the lock, the sidecar queries the Redis nodes, which takes half a second if one of them does not respond.
         A holder that has crashed counts as the holder until another pod takes the lock.
 
         The health port, 4041, serves this path too, on every address of the pod. On that port, `holder` has only the field `cluster`, query parameters
@@ -287,16 +296,16 @@ paths:
         - `no-quorum`: too few Redis nodes vote.
 
         The data of each event is the lock's state as JSON, computed when the event is written. The sidecar writes a comment line at least every 5 seconds, except on a worker's connection.
-        A slow reader may get some old events before the latest state. If nobody reads the stream for some hours, the sidecar ends it.
+        A slow reader may get some old events before the latest state. If nobody reads the stream for some hours, the sidecar closes it.
 
         For mode Shards, an open stream counts as polling. Each event extends the validity of the shards that it lists, but a comment line does not,
         so poll again before `validForMs` has passed. Besides `state` and `no-quorum`, the events are:
 
-        - `shards`: this pod has got a shard, must give one up, or has lost one. The data lists all its shards, and one event may bring
+        - `shards`: this pod has acquired a shard, must give one up, or has lost one. The data lists all its shards, and one event may report
           several changes. Stop the work on each shard that the data does not list. The sidecar writes the event before it releases that shard.
-        - `at-risk`: as above, once for each shard. The field `shard` names it. `state` follows when no shard is at risk any more.
+        - `at-risk`: as above, once for each shard. The field `shard` names it. The sidecar sends the event `state` when no shard is at risk any more.
 
-        A worker gets only the event `poll`: when the stream opens, and when a term begins, is handed over or ends. Ignore the event's data, and poll.
+        With the header `Holdfast-Worker`, the stream has only the event `poll`. The sidecar sends it when the stream opens, and when a term begins, is handed over or ends. Ignore the event's data, and poll.
         A worker's stream has no timeout, gives no validity, and does not count as polling.
       parameters:
         - $ref: "#/components/parameters/Worker"
@@ -316,11 +325,11 @@ paths:
     post:
       operationId: resign
       tags: [locks]
-      summary: Hand over
+      summary: Give up the lock or a shard
       description: |
         Without `fencingToken`, this pod begins to hand over. It keeps the lock until the last `validForMs` has passed, which takes up to
         10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over can last until the lock's `handOverTimeout`.
-        With `fencingToken`, the lock is released at once. So send the token only when no process of this pod works under it any more.
+        With `fencingToken`, the lock is released at once. So send the token only after all processes of this pod have stopped the work that uses it.
 
         For mode Shards, `shard` with `fencingToken` releases that shard at once. If you send neither field, this pod hands over all its shards, and
         the response is 202 even if the pod has none. When the shards have moved and `standDown` has passed, polling makes the pod take shards again.
@@ -345,7 +354,7 @@ paths:
                 fencingToken:
                   type: integer
                   format: int64
-                  description: The token under which this pod has stopped its work.
+                  description: The fencing token of the term to end. Send it only after the work of that term has stopped.
                   minimum: 1
                   exclusiveMaximum: 9007199254740992
                 standDown:
@@ -390,8 +399,9 @@ paths:
       description: |
         Each event is `poll`. Its data names the locks whose workers must poll, as in `{"locks":["payments"]}`. The first event names no lock, which means that all workers must poll.
 
-        A worker uses this connection from its next poll on. The sidecar then closes any dedicated connection of that worker. If the process closes this connection, with or without a line break
-        before the close, the effect on each worker is the same as on a dedicated connection. This stream has no timeout, gives no validity, and does not count as polling.
+        When the process next sends a poll for a worker, the sidecar moves that worker to this connection, and closes the worker's dedicated connection if it has one.
+        Closing this connection has the same effect on each worker as closing a dedicated connection. As there, a line break before the close marks a normal exit instead of a crash.
+        This stream has no timeout, gives no validity, and does not count as polling.
       responses:
         "200":
           description: The stream.
@@ -422,8 +432,8 @@ paths:
                 polls:
                   type: array
                   description: |
-                    Each entry has a `lock`, and the id of its `worker`. `fencingToken` names the term under which that worker still works or is stopping.
-                    An entry with `"ended":true` is not a poll. It says that the worker has finished all its work and has ended, so the sidecar releases any term that the worker still has.
+                    Each entry has a `lock`, and the id of its `worker`. While the worker is working or stopping its work, `fencingToken` is the token of its term.
+                    An entry with `"ended":true` is not a poll. It reports that the worker has finished all its work and has exited, so the sidecar releases any term that the worker still has.
                   items:
                     type: object
                     additionalProperties: false
@@ -452,7 +462,7 @@ paths:
       operationId: getKey
       tags: [keys]
       summary: Whether any pod holds a key, without acquiring it
-      description: The response has the state that a quorum of Redis nodes shows now. That state may change before you read it, so do not base decisions on it.
+      description: The sidecar reads the key's current state from a quorum of Redis nodes. That state may change before you read it, so do not base decisions on it.
       responses:
         "200":
           description: The state of the key.
@@ -473,7 +483,7 @@ paths:
       summary: Acquire a key for a time
       description: |
         The key is free again when you release it, when you have not renewed it for `leaseDuration`, or when this sidecar has been
-        gone for that long. If you close the connection while you wait, or before you have read the response, the key is released.
+        down for that long. If you close the connection while you wait, or before you have read the response, the key is released.
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -495,20 +505,20 @@ paths:
                   $ref: "#/components/schemas/Duration"
                 waitFor:
                   description: |
-                    Set this instead of `wait` to wait only for a holder that has crashed. The call waits for one lease of that holder at most.
-                    With `overdue`, the call is refused at once while the holder's lease is still running, so it never gets the key when that holder releases it.
-                    With `vanished`, the call watches the holder until the holder's next renewal, and gets the key if the holder releases it meanwhile.
+                    Set this instead of `wait` to wait only for a holder that has crashed. The call waits for about one lease of that holder at most.
+                    With `overdue`, the call fails at once if the holder's lease is not yet due to expire, even if the holder releases the key a moment later.
+                    With `vanished`, the call fails only when the holder next renews its lease, which shows that the holder is alive. If the holder releases the key before that, the call gets the key.
                   type: string
                   enum: [vanished, overdue]
                 autoRenew:
                   description: |
                     With true, the sidecar renews the key until you release it, until `maxHold` has passed, or until all containers of the application
-                    are down or have restarted. The death of a single process does not release the key, so use `hold` if you need that. With false, the default, the application
+                    are down or have restarted. The key is not released when a single process dies. If you need that behavior, use `hold`. With false, the default, the application
                     must renew the key.
                   type: boolean
                 requestId:
                   description: |
-                    An id of your choice for this request. If the response did not arrive, send the same request again, and you get the same
+                    An idempotency key of your choice. If the response did not arrive, send the same request again, and you get the same
                     lease with status 200. The sidecar remembers the id while the call waits, while the key is held, and for one leaseDuration
                     afterwards. Of the ids whose leases have ended, it remembers only the latest 10,000.
                   type: string
@@ -538,8 +548,8 @@ paths:
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
           description: |
-            Another caller holds the key, several callers compete for it, or its last holder released it with `keepFor`. A Problem without `holder`
-            means that you have sent this `requestId` before with other parameters, or that its lease has ended. Use another `requestId`.
+            Another caller holds the key, several callers compete for it, or its last holder released it with `keepFor`. If the response has no field `holder`,
+            the cause is your `requestId` instead. You have sent it before with other parameters, or its lease has ended. In that case, use another `requestId`.
           content:
             application/problem+json:
               schema:
@@ -568,9 +578,9 @@ paths:
         - `lost`: the last event. Stop now. The sidecar writes this event before it releases the key.
 
         The data of each event is a Lease as JSON, computed when the event is written. The sidecar writes a comment line at least every 5 seconds. If the
-        stream ends without `lost`, you have lost the key all the same.
+        stream closes without the event `lost`, you have also lost the key.
 
-        Do not use this call with an HTTP client that repeats a GET or buffers a stream, as [those of Ruby and PHP do](plain-http.md#why-not-hold).
+        Do not use this call with an HTTP client that automatically retries a GET or buffers a stream, as [those of Ruby and PHP do](plain-http.md#why-not-hold).
       parameters:
         - name: wait
           in: query
@@ -599,12 +609,14 @@ paths:
       tags: [keys]
       summary: Acquire one or several keys, all or none
       description: |
-        The sidecar acquires the keys in a fixed order, so two such calls never deadlock. While a call waits for one key, it blocks the keys that it has already acquired.
+        The sidecar acquires the keys in a fixed order, so two such calls never deadlock. While a call waits for one key, it keeps the keys that it has already acquired, so other callers cannot get them.
         The lock must have `holders: 1`.
 
         With the `leaseId`, you read, renew and release all keys together, but you cannot use `keepFor`. If one key is lost, the whole lease ends, and the other
-        keys are released when their `validForMs` has passed. `maxHold` counts from the acquisition of the first key. If the holder of the keys has crashed, a call gets them only if it waits for
-        a whole lease, or if it comes that much later. `lockDelay` then applies to each key in turn.
+        keys are released when their `validForMs` has passed. `maxHold` counts from the acquisition of the first key.
+
+        If the previous holder of the keys has crashed, its lease must expire first. So your call succeeds only if its `wait` covers a whole lease, or if you send it at least
+        one lease after the crash. The call then waits for `lockDelay` once for each key, one key after another.
       requestBody:
         required: true
         description: At most 32768 bytes.
@@ -668,7 +680,7 @@ paths:
       operationId: listLeases
       tags: [leases]
       summary: The keys that this pod holds
-      description: This list is meant for people and for tools such as `kubectl holdfast keys`. It guarantees nothing, and contains no `leaseId`.
+      description: This list is meant for people and for tools such as `kubectl holdfast keys`. It grants no validity, and contains no `leaseId`.
       parameters:
         - name: lock
           in: query
@@ -704,10 +716,10 @@ paths:
         - name: keepFor
           in: query
           description: |
-            From 1s to 24h. No pod can acquire the key for this long after the release. The time counts from the release and not from the start of the work, so it
-            can block the next run of a slow job. [Scheduled jobs](scheduled-jobs.md) avoid that with one key per due time. Unlike a
-            lease, this time is measured by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
-            If the lock has several holders, this keeps only your `slot`, and other callers still get the key.
+            From 1s to 24h. No pod can acquire the key for this long after the release. The time counts from the release and not from the start of the work. So after a slow run of a job, the key
+            may still be blocked when the next run is due. [Scheduled jobs](scheduled-jobs.md) avoid that by using a different key for each scheduled time. Unlike a
+            lease, `keepFor` is measured by the clocks of the Redis nodes. If a Redis node restarts, the operator copies the remaining time to it.
+            If the lock has several holders, `keepFor` blocks only your `slot`, and other callers can still acquire the key in the other slots.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
       responses:
@@ -774,15 +786,15 @@ paths:
               properties:
                 leaseDuration:
                   description: |
-                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the duration that you last asked for, so a new value applies to later renewals as well. A
-                    shorter value moves only your own deadline. If this sidecar vanishes, other pods still wait for the longer duration.
+                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the duration that you last requested, so a new value applies to later renewals as well. A
+                    shorter value moves only your own deadline. If this sidecar crashes, other pods still wait for the earlier, longer duration.
                   $ref: "#/components/schemas/Duration"
             example: {leaseDuration: 30s}
       responses:
         "200":
           description: |
-            You hold the key. If too few Redis nodes responded in time, `renewed` is false. You still hold the key for `validForMs`, and the
-            sidecar tries again.
+            You hold the key. If too few Redis nodes responded in time, `renewed` is false. You then still hold the key for `validForMs`, and the
+            sidecar retries the renewal.
           content:
             application/json:
               schema:
@@ -814,7 +826,7 @@ paths:
     get:
       operationId: watchLeaderName
       tags: [drop-ins]
-      summary: The holder's name as unnamed server-sent events, at the beginning and on each change
+      summary: The holder's name as server-sent events without an event type, when the stream opens and on each change
       responses:
         "200":
           description: The stream; the data of each event is a LeaderName as JSON.
@@ -833,21 +845,21 @@ paths:
       tags: [drop-ins]
       summary: Dapr's TryLock
       description: |
-        Dapr's store is a lock of mode Mutex, and Dapr's resource id is a key of that lock. The call does not wait for a holder that is alive. You hold the key
+        Use the name of a lock of mode Mutex as Dapr's store name. Dapr's resource id is a key of that lock. The call does not wait for a holder that is alive. You hold the key
         until you unlock it or the expiry has passed, even if the sidecar restarts meanwhile. If the expiry exceeds the node set's
         `maxLeaseDuration`, the sidecar takes a lease of `maxLeaseDuration` and renews it.
 
         Unlike in Dapr:
 
-        - **A key can be lost before a long expiry, and you are not told.** That happens if the sidecar is dead, frozen or cut off from
+        - **With a long expiry, you can lose the key early, and you are not notified.** That happens if the sidecar is dead, frozen or cut off from
           most Redis nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
-        - **After the holder's sidecar has died, a call can take one lease**: the holder's expiry or `maxLeaseDuration`, whichever is
-          shorter. Calls fail at once until that lease is due to end. The next call watches the key for one lease, and then succeeds.
-        - If the holder's pod shuts down normally, the Redis nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
+        - **After the holder's sidecar has died, a call can block for one lease.** The lease is the holder's expiry or `maxLeaseDuration`, whichever is
+          shorter. Calls fail at once until that lease is due to expire. The first call after that waits for one more lease, to be certain that the holder is gone, and then succeeds.
+        - If the holder's pod shuts down gracefully, nobody can acquire the key until its expiry, but for 24 hours at most. This works like a release with `keepFor`.
         - After a key has expired or its holder's sidecar has died, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
         - If the lock has `holders` above 1, that many owners can hold a key at once, and the sidecar logs one warning.
-        - The sidecar speaks only HTTP, as curl and Dapr's JavaScript SDK do. The SDKs for Java and Go lock over gRPC.
+        - The sidecar serves only HTTP, so it works with curl and Dapr's JavaScript SDK. Dapr's SDKs for Java and Go do not work, because they use gRPC for locks.
 
         As in Dapr, the fields may also be named `resource_id`, `lock_owner` and `expiry_in_seconds`, and the expiry may be `"60"` or `60.0`.
       requestBody:
@@ -907,7 +919,7 @@ paths:
             example: {resourceId: my_file_name, lockOwner: random_id_abc123}
       responses:
         "200":
-          description: "0: unlocked. 1: no holder. 2: held by another owner or pod. 3: no quorum of Redis nodes responded."
+          description: "`status` is 0 if the key was unlocked, 1 if it had no holder, 2 if another owner or pod holds it, and 3 if no quorum of Redis nodes responded."
           content:
             application/json:
               schema:
@@ -927,7 +939,7 @@ paths:
       summary: Dapr's metadata, which its SDKs read first
       responses:
         "200":
-          description: This pod's locks of mode Mutex as components.
+          description: This pod's locks of mode Mutex, each listed as a Dapr component.
           content:
             application/json:
               schema:
@@ -953,10 +965,10 @@ paths:
     get:
       operationId: daprHealth
       tags: [drop-ins]
-      summary: Dapr's health, for SDKs that wait for the sidecar
+      summary: Dapr's health check, for SDKs that wait for the sidecar
       responses:
         "204":
-          description: The sidecar serves.
+          description: The sidecar is accepting requests.
         "403": {$ref: "#/components/responses/ForeignHost"}
   /openapi.yaml:
     get:
@@ -976,14 +988,14 @@ components:
       name: lock
       in: path
       required: true
-      description: The name of a DistributedLock that this pod names.
+      description: The name of a DistributedLock that is listed in this pod's annotation.
       schema: {type: string}
       example: payments
     MutexLock:
       name: lock
       in: path
       required: true
-      description: The name of a DistributedLock of mode Mutex that this pod names.
+      description: The name of a DistributedLock of mode Mutex that is listed in this pod's annotation.
       schema: {type: string}
       example: orders
     Key:
@@ -991,9 +1003,10 @@ components:
       in: path
       required: true
       description: |
-        Any text in UTF-8, percent-encoded as a path segment (a slash is %2F, and a space is %20). A plus sign stays a plus sign, so form encoding,
-        such as PHP's `urlencode`, names another key. Send a key that comes from data [in the body](plain-http.md) instead. The whole request line must fit into 4096 bytes. The sidecar replaces a key of more than 256 characters
-        with `sha256:` and the SHA-256 of the key's bytes in hex. In that count, a space, `%`, `#` and each byte outside printable ASCII count as three characters.
+        Any text in UTF-8, percent-encoded as a path segment (a slash is %2F, and a space is %20). The sidecar does not decode a plus sign as a space, so form encoding,
+        such as PHP's `urlencode`, can produce a different key. If you build keys from arbitrary data, send them [in the body](plain-http.md) instead.
+        The whole request line must fit into 4096 bytes. The sidecar replaces a key of more than 256 characters
+        with `sha256:` and the SHA-256 of the key's bytes in hex. For this length limit, a space, `%`, `#` and each byte outside printable ASCII count as three characters.
         Keys are compared byte by byte, so
         letter case matters, and `ä` differs from `a` with a combining mark. Avoid the keys `.` and `..`, because HTTP clients remove them from a path.
       example: order-7
@@ -1009,19 +1022,19 @@ components:
       name: process
       in: path
       required: true
-      description: The id of a process, which is random. 1 to 64 letters, digits, hyphens and underscores.
+      description: A random id that the process chooses. It has 1 to 64 letters, digits, hyphens and underscores.
       schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
       example: p1
     Worker:
       name: Holdfast-Worker
       in: header
-      description: The id of a worker, which is random and the same in all its requests. 1 to 64 letters, digits, hyphens and underscores.
+      description: A random id that the worker chooses, and sends in all its requests. It has 1 to 64 letters, digits, hyphens and underscores.
       schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
     Tokens:
       name: Holdfast-Tokens
       in: header
       description: |
-        Up to 128 fencing tokens, separated by commas, under which the worker still works or is stopping. In mode Leader, a worker that
+        The fencing tokens of the terms in which the worker is still working or stopping its work. Send up to 128, separated by commas. In mode Leader, a worker that
         sends a token here gets no new term.
       schema: {type: string}
   responses:
@@ -1031,25 +1044,25 @@ components:
         application/json:
           schema: {$ref: "#/components/schemas/LockState"}
     Mistake:
-      description: A bad value, or an unknown query parameter or field. The problem says what is allowed.
+      description: A bad value, or an unknown query parameter or field. The response says what is allowed.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     ForeignHost:
       description: |
-        The Host header is not a local name, or a browser sent the request for a page of another origin. `./holdfast local` also admits
+        The Host header is not a local name, or a browser sent the request for a page of another origin. In the Host header, `./holdfast local` also accepts
         IP addresses, and names such as `host.docker.internal`.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     TooLarge:
-      description: The body is too large. The problem says how much is allowed.
+      description: The body is too large. The response gives the limit.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     NotJson:
       description: |
-        The body has another type. Send `application/json`. A body without a type is read as JSON too, and so is
+        The body's content type is not supported. Send `application/json`. The sidecar also parses a body as JSON if it has no content type, or the type
         `application/x-www-form-urlencoded`, the default of `curl -d`.
       content:
         application/problem+json:
@@ -1078,7 +1091,7 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/KeyHeld"}
     TooManyKeys:
-      description: A pod holds or requests at most 1000 keys at once, and at most 1000 of its calls wait or stream.
+      description: The pod has reached a limit. It can hold or request at most 1000 keys at once, and at most 1000 of its calls can wait or stream.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1088,12 +1101,12 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     NoQuorum:
-      description: Too few Redis nodes voted, or the sidecar is stopping. The problem says which Redis nodes did not vote, and why.
+      description: Too few Redis nodes voted, or the sidecar is stopping. The response says which Redis nodes did not vote, and why.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     Stopping:
-      description: The sidecar is stopping, because its pod is ending.
+      description: The sidecar is stopping, because its pod is terminating.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1103,7 +1116,7 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/DaprProblem"}
     UnknownLock:
-      description: This pod has no such lock, or the lock has another mode. The problem lists the pod's locks.
+      description: This pod has no such lock, or the lock has another mode. The response lists the pod's locks.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
@@ -1113,14 +1126,14 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     TooManyWaiting:
-      description: At most 1000 calls wait or stream at once, and a lock has at most 1000 workers in a pod.
+      description: The pod has reached a limit. At most 1000 calls can wait or stream at once, and a lock can have at most 1000 workers in a pod.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
   schemas:
     Duration:
       type: string
-      description: In the notation of Go and Kubernetes, or of ISO 8601, which Java's Duration prints, or `0:01:30` as in Python and .NET.
+      description: A duration in one of three formats. You can write `1m30s` as in Go and Kubernetes, `PT1M30S` as in ISO 8601 and Java, or `0:01:30` as in Python and .NET.
       pattern: "^(0|[+]?(([0-9]{1,12}([.][0-9]*)?|[.][0-9]+)(ns|us|µs|μs|ms|s|m|h))+|[Pp][0-9DTHMSdthms.,]+|[0-9]{1,2}:[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?)$"
       examples: [250ms, 1.5s, 10s, 1m30s, PT10S]
     LockState:
@@ -1143,17 +1156,17 @@ components:
         fencingToken:
           type: [integer, "null"]
           format: int64
-          description: Larger than that of any earlier holder. null if this pod does not hold the lock.
+          description: Larger than the token of any earlier holder. null if this pod does not hold the lock.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
           format: int64
-          description: How long no other pod can hold the lock, or your slot of it, unless you resign or your pod ends first. At most 10000, and 0 if this pod does not hold the lock.
+          description: How long no other pod can hold the lock, or your slot of it, unless you resign or your pod terminates first. At most 10000, and 0 if this pod does not hold the lock.
           minimum: 0
         handingOver:
           type: boolean
-          description: true while this pod hands over, otherwise absent. `validForMs` is extended only for a worker that is still stopping.
+          description: true while this pod hands over, otherwise absent. During a hand-over, `validForMs` is extended only for a worker that is still stopping its work.
         slot: {$ref: "#/components/schemas/Slot"}
         holder:
           oneOf:
@@ -1165,12 +1178,12 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: Only with `until`. How long this call has waited. Your deadline is your clock reading before the call, plus `waitedMs`, plus `validForMs`.
+          description: Only with `until`. How long this call has waited. Your deadline is the time at which you sent the request, plus `waitedMs`, plus `validForMs`.
         pollAfterMs:
           type: integer
           format: int64
           minimum: 0
-          description: Only in the response to a worker's poll. When to poll again, at most 3400. A holder is told to poll just after the next renewal.
+          description: Only in the response to a worker's poll. How many milliseconds to wait before the next poll, at most 3400. For a holder, the sidecar chooses this delay so that the poll comes just after the next renewal.
         leaseDurationMs:
           type: integer
           format: int64
@@ -1183,7 +1196,7 @@ components:
           description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Sidecars of 0.0.6 and older leave it out, and wait for 30 s.
         unhealthy:
           type: string
-          description: Only for `holdfast-run`. Says that its program has failed `appHealth`, or has not passed it yet.
+          description: Only for `holdfast-run`. A message that is present if the supervised program has failed the `appHealth` check, or has not passed it yet.
     Standby:
       type: object
       additionalProperties: true
@@ -1199,7 +1212,7 @@ components:
       properties:
         polls:
           type: array
-          description: An entry is null for `ended`, and for a poll that the sidecar did not run. Repeat such a poll with `GET /v1/locks/{lock}`, whose response gives the reason.
+          description: An entry is null if the request's entry had `ended`, or if the sidecar did not run the poll. To learn why a poll did not run, repeat it with `GET /v1/locks/{lock}`.
           items:
             oneOf:
               - $ref: "#/components/schemas/Poll"
@@ -1235,7 +1248,7 @@ components:
           description: Why this pod has no shard. Only with OtherShardCount, or with Serving while `shards` is empty.
         held:
           type: boolean
-          description: Always false, so that a program which expects a Leader lock does not take this pod for the leader.
+          description: Always false, so that a program that expects a Leader lock does not mistake this pod for the leader.
         of:
           type: integer
           format: int64
@@ -1245,7 +1258,7 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: The least `validForMs` of `shards` and `leaving`, so one deadline is enough. 0 if both are empty.
+          description: The smallest `validForMs` in `shards` and `leaving`, so that you can use one deadline for all shards. 0 if both lists are empty.
         shards:
           type: array
           items: {$ref: "#/components/schemas/Shard"}
@@ -1253,7 +1266,7 @@ components:
         leaving:
           type: array
           items: {$ref: "#/components/schemas/Shard"}
-          description: Shards that are moving to another pod. They are yours until their `validForMs` has passed, which is extended only for a worker that is still stopping. Finish their work, and begin nothing new.
+          description: Shards that are moving to another pod. They are yours until their `validForMs` has passed. The sidecar extends that validity only for a worker that is still stopping its work. Finish their work, and begin nothing new.
         quorum: {$ref: "#/components/schemas/Quorum"}
         shard:
           type: integer
@@ -1264,7 +1277,7 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: Only in the response to a worker's poll. When to poll again, at most 3400.
+          description: Only in the response to a worker's poll. How many milliseconds to wait before the next poll, at most 3400.
         leaseDurationMs:
           type: integer
           format: int64
@@ -1288,18 +1301,18 @@ components:
         fencingToken:
           type: integer
           format: int64
-          description: Larger than that of any earlier owner of this shard. Tokens of two shards are not comparable.
+          description: Larger than the token of any earlier owner of this shard. Tokens of two shards are not comparable.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
           format: int64
           minimum: 0
-          description: How long no other pod can own this shard, unless you give it up or your pod ends first. At most 10000.
+          description: How long no other pod can own this shard, unless you give it up or your pod terminates first. At most 10000.
         shardSelector:
           type: string
           description: |
-            Selects this shard's part of the objects in a list or watch of Kubernetes, if the API server supports that. The selectors of
+            A selector that limits a Kubernetes list or watch request to this shard's part of the objects, if the API server supports shard selectors. The selectors of
             all shards cover each object exactly once.
     Here:
       type: object
@@ -1357,14 +1370,14 @@ components:
         fencingToken:
           type: integer
           format: int64
-          description: Larger than that of any earlier holder of this key.
+          description: Larger than the token of any earlier holder of this key.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
           format: int64
           minimum: 0
-          description: How long no other caller can hold the key, or your slot of it. Your deadline is your clock reading before the call, plus `waitedMs`, plus this.
+          description: How long no other caller can hold the key, or your slot of it. Your deadline is the time at which you sent the request, plus `waitedMs`, plus `validForMs`.
         waitedMs:
           type: integer
           format: int64
@@ -1384,7 +1397,7 @@ components:
         fencingTokens:
           type: object
           additionalProperties: {type: integer, format: int64}
-          description: The token of each key. A long key has its `sha256:` name here. Tokens of two keys are not comparable.
+          description: The token of each key. A key of more than 256 characters appears under its hashed name, which begins with `sha256:`. Tokens of two keys are not comparable.
         validForMs:
           type: integer
           format: int64
@@ -1418,7 +1431,7 @@ components:
         slots:
           type: array
           items: {$ref: "#/components/schemas/KeySlot"}
-          description: Each slot, if several may hold the key. Otherwise absent.
+          description: The state of each slot. Absent if the lock has only one holder for each key.
     KeySlot:
       type: object
       additionalProperties: true
@@ -1468,7 +1481,7 @@ components:
         since: {type: string, format: date-time}
         renewed:
           type: boolean
-          description: Only after a renewal.
+          description: Whether the renewal succeeded. Present only in the response to `renew`.
     HeldKeys:
       type: object
       additionalProperties: true
@@ -1516,7 +1529,7 @@ components:
       enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
       description: |
         Why you do not hold the key any more. `expired`: the application did not renew the key in time. `lost`: too few Redis nodes renewed it.
-        `restarted`: the sidecar restarted, and either the key belonged to a stream, or you did not use its `leaseId` in time.
+        `restarted`: the sidecar restarted, and either you had acquired the key with `hold`, or you did not use its `leaseId` in time.
     LeaderName:
       type: object
       additionalProperties: true
@@ -1531,20 +1544,20 @@ components:
           description: When this sidecar saw the name change.
     Problem:
       type: object
-      description: RFC 9457.
+      description: An error response in the format of RFC 9457.
       additionalProperties: true
       required: [type, title, status, detail]
       properties:
         type: {type: string}
         title: {type: string}
         status: {type: integer, format: int64}
-        detail: {type: string, description: For people. Its words may change.}
+        detail: {type: string, description: A human-readable explanation. Its wording may change.}
         code:
           type: string
           enum: [NoSuchPath, LockHasShards]
           description: |
-            Present where the status does not tell the cause. `NoSuchPath`: this version has no such route.
-            `LockHasShards`: the call is not for locks of mode Shards.
+            Present if the status code alone does not identify the cause. `NoSuchPath`: this version has no such route.
+            `LockHasShards`: the call does not support locks of mode Shards.
     Gone:
       type: object
       additionalProperties: true
@@ -1575,7 +1588,7 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: How long the key stays held if the holder vanishes now.
+          description: How long the key stays held if the holder crashes now.
         keptForMs:
           type: integer
           format: int64

@@ -42,8 +42,8 @@ final class HttpApiPage {
         writeVerbatim(info);
         paragraph("Bodies are JSON. Errors are problem documents (RFC 9457), whose `detail` says what to do."
                 + " `GET /openapi.yaml` returns this page as OpenAPI 3.1.");
-        sharedParameters("In the paths:", "path", "`{%s}`");
-        sharedParameters("In the headers:", "header", "`%s`");
+        sharedParameters("Path parameters:", "path", "`{%s}`");
+        sharedParameters("Request headers:", "header", "`%s`");
         for (JsonObject tag : objects(document.getJsonArray("tags"))) {
             String name = tag.getString("name");
             line("## " + name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1));
@@ -131,14 +131,14 @@ final class HttpApiPage {
         list("Responses:", own);
         shared.removeAll(COMMON_ERRORS);
         if (!shared.isEmpty()) {
-            paragraph("Or a [refusal](#refusals): " + String.join(", ", shared) + ".");
+            paragraph("Other possible [errors](#refusals): " + String.join(", ", shared) + ".");
         }
     }
 
     private void writeErrors() {
         line("## Refusals");
-        paragraph("Any call may also return 400 Mistake or 403 ForeignHost,"
-                + " and a call with a body 413 TooLarge or 415 NotJson.");
+        paragraph("Any call may also return 400 Mistake or 403 ForeignHost."
+                + " A call with a body may also return 413 TooLarge or 415 NotJson.");
         JsonObject responses = document.getJsonObject("components").getJsonObject("responses");
         List<String> refusals = new ArrayList<>();
         for (String name : responses.fieldNames()) {
@@ -160,7 +160,7 @@ final class HttpApiPage {
             paragraph(text(schema));
             boolean isProblem = !name.equals("Problem") && fields(schema).containsAll(ofProblem);
             if (isProblem) {
-                paragraph("As [Problem](#problem), and:");
+                paragraph("All fields of [Problem](#problem), and:");
             } else if (!schema.containsKey("properties")) {
                 paragraph(type(schema) + examples(schema) + ".");
             }
@@ -182,7 +182,7 @@ final class HttpApiPage {
     private static String examples(JsonObject schema) {
         List<String> examples = new ArrayList<>();
         schema.getJsonArray("examples", new JsonArray()).forEach(each -> examples.add("`" + each + "`"));
-        return examples.isEmpty() ? "" : ", as " + String.join(", ", examples);
+        return examples.isEmpty() ? "" : ", such as " + String.join(", ", examples);
     }
 
     private static List<String> fields(JsonObject schema) {
