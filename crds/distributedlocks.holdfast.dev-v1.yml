@@ -49,10 +49,11 @@ spec:
               appHealth:
                 description: "A health check of the application. A pod tries to get\
                   \ the lock only after the check has succeeded, and hands over when\
-                  \ the check fails. With holdfast.dev/start: WhenHeld, a pod tries\
-                  \ at once, because its application has not started yet. If the check's\
-                  \ connection is refused in such a pod, failures do not count until\
-                  \ the next success. Only for mode Leader."
+                  \ the check fails. A pod with holdfast.dev/start: WhenHeld tries\
+                  \ to get the lock without waiting for the check, because its application\
+                  \ starts only after that. If such a pod's application refuses the\
+                  \ check's connection, failures are ignored until the check next\
+                  \ succeeds. Only for mode Leader."
                 properties:
                   failureThreshold:
                     default: 3
@@ -63,8 +64,8 @@ spec:
                     minimum: 1.0
                     type: "integer"
                   httpGet:
-                    description: "The request to which a healthy application responds\
-                      \ with a status from 200 to 399."
+                    description: "The HTTP request of the check. A healthy application\
+                      \ responds with a status from 200 to 399."
                     properties:
                       path:
                         description: "The path, such as /healthz."
@@ -92,9 +93,10 @@ spec:
                     minimum: 1.0
                     type: "integer"
                   startupTimeout:
-                    description: "How long a program under holdfast-run may take until\
-                      \ it first passes the check in a term. Failures count only after\
-                      \ that. The default is 1m."
+                    description: "How long a program that holdfast-run has started\
+                      \ may take to pass the check for the first time. Failures are\
+                      \ ignored until the program has passed the check or this time\
+                      \ is over. The default is 1m."
                     maxLength: 24
                     type: "string"
                     x-kubernetes-validations:
@@ -116,8 +118,8 @@ spec:
                   readinessGate:
                     default: "Off"
                     description: "Holder: pods get a readiness gate, and only holders\
-                      \ are Ready. Disabled: they get none. \"Off\" is the older name\
-                      \ of Disabled."
+                      \ are Ready. Disabled: pods get no readiness gate. \"Off\" is\
+                      \ the older name of Disabled."
                     enum:
                     - "Disabled"
                     - "Holder"
@@ -177,10 +179,11 @@ spec:
                 type: "object"
               handOverTimeout:
                 description: "How long a hand-over waits for work that is still stopping,\
-                  \ from 10s to 24h. The default is 30s. Set it above your longest\
-                  \ run or step. A pod's grace period, a pause and a failed appHealth\
-                  \ end the wait sooner. Only for mode Leader, and for applications\
-                  \ with a client library."
+                  \ from 10s to 24h. The default is 30s. Set it above the longest\
+                  \ time that your work needs to stop. The wait ends sooner if the\
+                  \ pod's termination grace period ends, the lock is suspended, or\
+                  \ appHealth fails. Only for mode Leader, and for applications with\
+                  \ a client library."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -203,17 +206,20 @@ spec:
                 minimum: 1.0
                 type: "integer"
               keepIdleHolder:
-                description: "By default, a holder whose application has never asked\
-                  \ for the lock hands over to a pod that waits for it. With exposure,\
-                  \ a holder that is not ready hands over to a ready pod instead.\
-                  \ Set this field to true to switch both off, for example if you\
-                  \ route traffic by the holder's label. Only for mode Leader."
+                description: "Set true to disable two automatic hand-overs. In a lock\
+                  \ without exposure, a holder whose application has never requested\
+                  \ the lock hands over to a pod that is waiting for it. In a lock\
+                  \ with exposure, a holder that is not ready hands over to a ready\
+                  \ pod. Disable them if your pods work without requesting the lock,\
+                  \ for example because you route traffic by the holder's label. Only\
+                  \ for mode Leader."
                 type: "boolean"
               leaseDuration:
                 default: "10s"
-                description: "How long the lock stays held after its holder vanishes.\
-                  \ From 1s to 10m, and at most maxLeaseDuration of the node set.\
-                  \ Holders renew their lease every third of this time."
+                description: "How long the lock stays held without a renewal, for\
+                  \ example after its holder has crashed. From 1s to 10m, and at most\
+                  \ maxLeaseDuration of the node set. A holder renews its lease three\
+                  \ times within this duration."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -226,9 +232,10 @@ spec:
                     \ <= duration('10m'))"
               lockDelay:
                 default: "0s"
-                description: "How much longer the next holder waits if the last holder\
-                  \ vanished, became unhealthy, or ended with its pod before its validity\
-                  \ had passed."
+                description: "An extra wait before the next holder gets the lock,\
+                  \ so that the previous holder's last queries can finish. It applies\
+                  \ if the previous holder crashed, became unhealthy, or exited with\
+                  \ its terminating pod before its validity had expired."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -239,8 +246,9 @@ spec:
                   rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                     s|ms|s|m|h))+)$') || (duration(self) <= duration('10m'))"
               maxHold:
-                description: "Leader: the holder hands over after this time. Mutex:\
-                  \ the sidecar releases a key after this time."
+                description: "The longest time for which a holder keeps the lock.\
+                  \ In mode Leader, the holder hands over after this time. In mode\
+                  \ Mutex, the sidecar releases a key after this time."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -254,8 +262,8 @@ spec:
                 description: "The longest lease that a caller gets for a key. The\
                   \ default is maxLeaseDuration of the node set. If most nodes of\
                   \ the cluster's Redis restart empty, all locks of the namespace\
-                  \ wait for this long, so set it no higher than your callers need.\
-                  \ Only for mode Mutex."
+                  \ are unavailable for this long. So set it no higher than your callers\
+                  \ need. Only for mode Mutex."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -279,9 +287,10 @@ spec:
                 - message: "mode never changes; make a new lock"
                   rule: "self == oldSelf"
               nodeSet:
-                description: "The RedisNodeSet of the lock's namespace whose Redis\
-                  \ nodes vote on the lock. Leave it out to use the cluster's Redis.\
-                  \ It never changes. To move the lock, delete it and apply it again."
+                description: "The name of the RedisNodeSet whose Redis nodes vote\
+                  \ on the lock. The set must be in the lock's namespace. Leave it\
+                  \ out to use the cluster's Redis. It never changes. To move the\
+                  \ lock to another set, delete the lock and apply it again."
                 maxLength: 40
                 minLength: 1
                 type: "string"
@@ -298,11 +307,12 @@ spec:
                   optionalOldSelf: true
                   rule: "oldSelf.hasValue() || self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')"
               prefer:
-                description: "Labels of the pods that should hold the lock, the best\
-                  \ first. A pod has the rank of the first entry that it fully matches.\
-                  \ Pods that match no entry come last, but can still hold the lock.\
-                  \ The lock moves back to a better pod that has been ready for 5\
-                  \ minutes. Only for mode Leader with one holder."
+                description: "Which pods should hold the lock, as sets of pod labels\
+                  \ in order of preference. A pod's rank is the first entry whose\
+                  \ labels it all has. Pods that match no entry come last, but can\
+                  \ still hold the lock. The lock moves to a pod with a better rank\
+                  \ once that pod has been ready for 5 minutes. Only for mode Leader\
+                  \ with one holder."
                 items:
                   additionalProperties:
                     maxLength: 317
@@ -325,10 +335,12 @@ spec:
                     \ wildcards"
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
               shardHandOverTimeout:
-                description: "How long a shard that must move waits for its running\
-                  \ round, from 10s to 24h. The default is 30s. Set it above your\
-                  \ longest round. A pod's grace period and suspend end the wait sooner.\
-                  \ Only for mode Shards, and for applications with a client library."
+                description: "How long the hand-over of a shard waits for the shard's\
+                  \ current round, which is one call of your work function. From 10s\
+                  \ to 24h. The default is 30s. Set it above your longest round. The\
+                  \ wait ends sooner if the pod's termination grace period ends, or\
+                  \ the lock is suspended. Only for mode Shards, and for applications\
+                  \ with a client library."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -343,8 +355,8 @@ spec:
               shards:
                 description: "How many shards the pods divide among them. Choose about\
                   \ four for each pod. If you change the number, the lock pauses until\
-                  \ its running rounds have ended, and no pod restarts. Required in\
-                  \ mode Shards, and not allowed in other modes."
+                  \ the current work on all shards has finished. No pod restarts.\
+                  \ Required in mode Shards, and not allowed in other modes."
                 format: "int64"
                 maximum: 64.0
                 minimum: 2.0
@@ -413,8 +425,9 @@ spec:
             description: "The observed state, written by the operator."
             properties:
               barred:
-                description: "True from the beginning of a pause until every Redis\
-                  \ node has confirmed that the pause is over. Otherwise absent."
+                description: "Whether the Redis nodes may still have the lock's pause\
+                  \ marker. True from the beginning of a pause until every Redis node\
+                  \ has confirmed that the pause is over. Otherwise absent."
                 type: "boolean"
               candidates:
                 description: "How many pods of the lock have a running sidecar, including\
@@ -427,8 +440,8 @@ spec:
                 maxLength: 63
                 type: "string"
               clusters:
-                description: "The clusters that share the lock, as its Redis nodes\
-                  \ show them. Absent while too few Redis nodes respond."
+                description: "The clusters that share the lock, as recorded on its\
+                  \ Redis nodes. Absent while too few Redis nodes respond."
                 items:
                   properties:
                     candidates:
@@ -448,12 +461,13 @@ spec:
                 maxItems: 9
                 type: "array"
               conditions:
-                description: "Every lock has Ready, NodeSetReady and Held. Degraded\
-                  \ appears while a holder does not work or gets no traffic, pods\
-                  \ lack the readiness gate, Redis contradicts a pod, or a WhenHeld\
-                  \ pod runs without the lock. A lock also has Suspended with spec.suspend,\
-                  \ Preferred with spec.prefer, StandbyReady if clusters share it,\
-                  \ and HandedOver with the annotation holdfast.dev/hand-over."
+                description: "Every lock has the conditions Ready, NodeSetReady and\
+                  \ Held. Degraded appears while a holder does not work or gets no\
+                  \ traffic, pods lack the readiness gate, the Redis nodes contradict\
+                  \ what a pod reports, or a WhenHeld pod runs without the lock. Suspended\
+                  \ appears with spec.suspend, and Preferred with spec.prefer. StandbyReady\
+                  \ appears if clusters share the lock. HandedOver appears with the\
+                  \ annotation holdfast.dev/hand-over."
                 items:
                   properties:
                     lastTransitionTime:
@@ -488,21 +502,21 @@ spec:
                 x-kubernetes-list-type: "map"
               degradedPods:
                 description: "The pods that the condition Degraded is about, sorted\
-                  \ by name. Its reason says what is wrong with them. Absent with\
-                  \ the reason NoHealthyPod. After an upgrade from 0.0.6 or earlier,\
-                  \ it is absent until the status next changes."
+                  \ by name. The condition's reason says what is wrong with them.\
+                  \ Absent if that reason is NoHealthyPod. After an upgrade from 0.0.6\
+                  \ or earlier, it is absent until the status next changes."
                 items:
                   maxLength: 317
                   type: "string"
                 maxItems: 32
                 type: "array"
               handOver:
-                description: "How far the request in the annotation holdfast.dev/hand-over\
-                  \ has come."
+                description: "The progress of the hand-over that was requested with\
+                  \ the annotation holdfast.dev/hand-over."
                 properties:
                   fencingToken:
-                    description: "The fencing token of the holder that was asked.\
-                      \ Absent before that."
+                    description: "The fencing token of the holder that was asked to\
+                      \ hand over. Absent until a holder has been asked."
                     format: "int64"
                     type: "integer"
                   request:
@@ -512,20 +526,23 @@ spec:
                 type: "object"
               heldBy:
                 description: "The names of the pods that hold the lock, for kubectl\
-                  \ get. A pod of another cluster is pod.cluster. In mode Shards,\
-                  \ each name comes with the pod's number of shards."
+                  \ get. A pod of another cluster is written as pod.cluster. In mode\
+                  \ Shards, each name comes with the pod's number of shards."
                 maxLength: 2048
                 type: "string"
               history:
-                description: "The last 20 terms, newest last. A lock with many holders\
-                  \ keeps all terms that still run, and 10 that have ended. In mode\
-                  \ Shards, it keeps 32 that have ended. Absent in mode Mutex."
+                description: "The last 20 terms, newest last. A term is the time for\
+                  \ which one pod held the lock with one fencing token. For a lock\
+                  \ with many holders, the list has all current terms and at least\
+                  \ the last 10 past terms. In mode Shards, it has all current terms\
+                  \ and the last 32 past terms. Absent in mode Mutex."
                 items:
                   properties:
                     ended:
                       description: "How the term ended: Released, HandedOver, Suspended,\
                         \ PodDeleted, Unhealthy, LostQuorum, Vanished or Unknown.\
-                        \ Later versions may add words. Absent while the pod holds."
+                        \ Later versions may add values. Absent while the pod still\
+                        \ holds the lock."
                       maxLength: 64
                       type: "string"
                     fencingToken:
@@ -533,12 +550,12 @@ spec:
                       format: "int64"
                       type: "integer"
                     message:
-                      description: "A sentence for people about why the term ended."
+                      description: "A human-readable explanation of why the term ended."
                       maxLength: 256
                       type: "string"
                     pod:
                       description: "The pod that held the lock. A pod of another cluster\
-                        \ is pod.cluster."
+                        \ is written as pod.cluster."
                       maxLength: 320
                       type: "string"
                     since:
@@ -553,7 +570,7 @@ spec:
                       type: "integer"
                     until:
                       description: "When the term ended, or when the end was noticed.\
-                        \ Absent while the pod holds."
+                        \ Absent while the pod still holds the lock."
                       maxLength: 64
                       type: "string"
                   type: "object"
@@ -570,7 +587,7 @@ spec:
                     type: "string"
                   fencingToken:
                     description: "The holder's fencing token. It is greater than every\
-                      \ earlier one of the slot."
+                      \ earlier token of the same slot."
                     format: "int64"
                     type: "integer"
                   pod:
@@ -605,7 +622,7 @@ spec:
                       type: "string"
                     fencingToken:
                       description: "The holder's fencing token. It is greater than\
-                        \ every earlier one of the slot."
+                        \ every earlier token of the same slot."
                       format: "int64"
                       type: "integer"
                     pod:
@@ -641,8 +658,8 @@ spec:
                 format: "int64"
                 type: "integer"
               transitions:
-                description: "How often a pod has acquired the lock, or one of its\
-                  \ shards."
+                description: "How many times the lock, or one of its shards, has been\
+                  \ acquired by any pod."
                 format: "int64"
                 type: "integer"
             type: "object"

@@ -45,10 +45,11 @@ spec:
                   \ share."
                 properties:
                   clusters:
-                    description: "The clusters that share the locks of this set, by\
-                      \ the chart's clusterName. Apply the same set in each cluster,\
-                      \ with the same namespace and name. Do not list witness sites.\
-                      \ Remove a cluster that is gone for good."
+                    description: "The clusters that share the locks of this set, each\
+                      \ named by the clusterName value of its Helm release. Apply\
+                      \ the same set in each cluster, with the same namespace and\
+                      \ name. Do not list a witness, which is a site that only runs\
+                      \ a Redis node. Remove a cluster that has been shut down permanently."
                     items:
                       maxLength: 317
                       type: "string"
@@ -69,11 +70,12 @@ spec:
                     minLength: 1
                     type: "string"
                   durable:
-                    description: "Whether each Redis node keeps everything through\
-                      \ a restart: appendonly yes, appendfsync always, and a volume.\
-                      \ A durable Redis node votes again at once after a restart.\
-                      \ Holdfast can check only appendonly. A set with storage is\
-                      \ always durable if the operators run all its Redis nodes."
+                    description: "Whether each Redis node keeps all its data through\
+                      \ a restart. That requires appendonly yes, appendfsync always,\
+                      \ and a persistent volume. A durable Redis node votes again\
+                      \ at once after a restart. Holdfast can check only appendonly.\
+                      \ A set with storage is always durable if all its Redis nodes\
+                      \ are run by Holdfast's operators."
                     type: "boolean"
                   endpoints:
                     description: "The Redis nodes as host:port, without redis://.\
@@ -122,8 +124,8 @@ spec:
                     additionalProperties:
                       properties:
                         address:
-                          description: "Where all clusters reach the Redis node, as\
-                            \ host:port."
+                          description: "The address at which all clusters reach the\
+                            \ Redis node, as host:port."
                           maxLength: 317
                           type: "string"
                           x-kubernetes-validations:
@@ -143,8 +145,9 @@ spec:
                               [[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+):0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')"
                         run:
                           default: false
-                          description: "Whether the operator of the cluster with this\
-                            \ name runs the Redis node. If false, you run it yourself."
+                          description: "Whether Holdfast's operator runs the Redis\
+                            \ node, in the cluster that this entry is named after.\
+                            \ If false, you run it yourself."
                           type: "boolean"
                           x-kubernetes-validations:
                           - message: "run never changes; make a new node set"
@@ -177,9 +180,10 @@ spec:
                           \ add run: true, or remove serviceType and serviceAnnotations"
                         rule: "self.run || !has(self.serviceAnnotations) && self.serviceType\
                           \ == 'LoadBalancer'"
-                    description: "Instead of endpoints: 1, 3, 5, 7 or 9 Redis nodes,\
-                      \ each under the clusterName of its cluster. Each must be a\
-                      \ separate server. If you set nodes, also set clusters."
+                    description: "An alternative to endpoints: a map of 1, 3, 5, 7\
+                      \ or 9 Redis nodes. Each key is the clusterName of the cluster\
+                      \ in which that Redis node runs. Each Redis node must be a separate\
+                      \ server. If you set nodes, also set clusters."
                     maxProperties: 9
                     minProperties: 1
                     type: "object"
@@ -235,12 +239,13 @@ spec:
               image:
                 default: "docker.io/valkey/valkey:8.1-alpine"
                 description: "The image of the Redis nodes. Valkey, or Redis 6.2 or\
-                  \ later. The cluster's Redis needs Redis 7 or later."
+                  \ later. If you use Redis for the default node set, named cluster,\
+                  \ it must be version 7 or later."
                 maxLength: 512
                 minLength: 1
                 type: "string"
               imagePullSecrets:
-                description: "Secrets to pull the image. By default, those of the\
+                description: "Pull secrets for the image. By default, those of the\
                   \ namespace's default ServiceAccount."
                 items:
                   properties:
@@ -288,7 +293,7 @@ spec:
                 additionalProperties:
                   maxLength: 8192
                   type: "string"
-                description: "Further annotations of the Redis pods, with at most\
+                description: "Additional annotations of the Redis pods, with at most\
                   \ 8192 characters in all. A change replaces the pods, one at a time."
                 maxProperties: 50
                 type: "object"
@@ -316,7 +321,7 @@ spec:
                 additionalProperties:
                   maxLength: 317
                   type: "string"
-                description: "Further labels of the Redis pods and their StatefulSets.\
+                description: "Additional labels of the Redis pods and their StatefulSets.\
                   \ A change replaces the pods, one at a time."
                 maxProperties: 50
                 type: "object"
@@ -353,8 +358,8 @@ spec:
               pods:
                 default: 1000
                 description: "How many pods may use the locks of this node set. This\
-                  \ number sets each Redis node's connection limit, and its memory\
-                  \ limit unless resources has one."
+                  \ number sets each Redis node's connection limit. It also sets the\
+                  \ memory limit, unless you set one in resources."
                 format: "int64"
                 maximum: 100000.0
                 minimum: 1.0
@@ -366,7 +371,7 @@ spec:
                     additionalProperties:
                       maxLength: 317
                       type: "string"
-                    description: "The most that each Redis node may use."
+                    description: "The resource limits of each Redis node."
                     maxProperties: 50
                     type: "object"
                     x-kubernetes-validations:
@@ -379,7 +384,7 @@ spec:
                     additionalProperties:
                       maxLength: 317
                       type: "string"
-                    description: "What each Redis node requests."
+                    description: "The resource requests of each Redis node."
                     maxProperties: 50
                     type: "object"
                     x-kubernetes-validations:
@@ -404,17 +409,18 @@ spec:
                     - message: "a name has at most 317 characters"
                       rule: "self.all(name, size(name) <= 317)"
                   priorityClassName:
-                    description: "The PriorityClass of the Redis pods. The default\
-                      \ is that of the cluster."
+                    description: "The PriorityClass of the Redis pods. If absent,\
+                      \ the cluster's default applies."
                     maxLength: 253
                     minLength: 1
                     type: "string"
                   spread:
                     default: "Preferred"
-                    description: "Preferred: the scheduler tries to use different\
-                      \ Kubernetes nodes, and the operator moves Redis nodes that\
-                      \ share one. Required: a Redis node waits for a Kubernetes node\
-                      \ of its own."
+                    description: "Whether the Redis nodes must run on different Kubernetes\
+                      \ nodes. Preferred: the scheduler tries to separate them, and\
+                      \ the operator moves Redis nodes that share a Kubernetes node.\
+                      \ Required: a Redis pod stays Pending until it can have a Kubernetes\
+                      \ node of its own."
                     enum:
                     - "Preferred"
                     - "Required"
@@ -451,7 +457,8 @@ spec:
                 type: "object"
               storage:
                 description: "A volume for each Redis node. Without it, a Redis node\
-                  \ that restarts loses its data and goes into quarantine."
+                  \ that restarts loses its data and goes into quarantine, during\
+                  \ which it cannot vote."
                 properties:
                   size:
                     description: "The volume's size, such as 1Gi."
@@ -463,8 +470,8 @@ spec:
                       rule: "self.matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')\
                         \ && isQuantity(self)"
                   storageClassName:
-                    description: "The volume's StorageClass. The default is that of\
-                      \ the cluster."
+                    description: "The volume's StorageClass. If absent, the cluster's\
+                      \ default applies."
                     maxLength: 253
                     minLength: 1
                     type: "string"
@@ -566,13 +573,14 @@ spec:
                       maxLength: 317
                       type: "string"
                     clusterIP:
-                      description: "The IP address that sidecars use while DNS gives\
-                        \ no response. Absent for external Redis nodes."
+                      description: "The IP address that sidecars use while DNS does\
+                        \ not respond. Absent for external Redis nodes."
                       maxLength: 317
                       type: "string"
                     name:
-                      description: "The Redis node's StatefulSet. For an external\
-                        \ Redis node, its position in endpoints, from 0."
+                      description: "The name of the Redis node's StatefulSet. For\
+                        \ an external Redis node, its position in endpoints, from\
+                        \ 0."
                       maxLength: 317
                       type: "string"
                     reason:

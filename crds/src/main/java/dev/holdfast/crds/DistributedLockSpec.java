@@ -98,8 +98,9 @@ public record DistributedLockSpec(
         int holders,
 
         @JsonPropertyDescription(
-                "The RedisNodeSet of the lock's namespace whose Redis nodes vote on the lock. Leave it out"
-                        + " to use the cluster's Redis. It never changes. To move the lock, delete it and apply it again.")
+                "The name of the RedisNodeSet whose Redis nodes vote on the lock. The set must be in the"
+                        + " lock's namespace. Leave it out to use the cluster's Redis. It never changes. To move the"
+                        + " lock to another set, delete the lock and apply it again.")
         @Size(min = 1, max = 40)
         @ValidationRule(
                 value = "self == oldSelf",
@@ -120,8 +121,9 @@ public record DistributedLockSpec(
         String nodeSet,
 
         @JsonPropertyDescription(
-                "How long the lock stays held after its holder vanishes. From 1s to 10m, and at most maxLeaseDuration"
-                        + " of the node set. Holders renew their lease every third of this time.")
+                "How long the lock stays held without a renewal, for example after its holder has crashed."
+                        + " From 1s to 10m, and at most maxLeaseDuration of the node set. A holder renews its lease"
+                        + " three times within this duration.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
@@ -130,15 +132,17 @@ public record DistributedLockSpec(
         Duration leaseDuration,
 
         @JsonPropertyDescription(
-                "How much longer the next holder waits if the last holder vanished, became unhealthy, or ended with"
-                        + " its pod before its validity had passed.")
+                "An extra wait before the next holder gets the lock, so that the previous holder's last"
+                        + " queries can finish. It applies if the previous holder crashed, became unhealthy, or"
+                        + " exited with its terminating pod before its validity had expired.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "lockDelay must be at most 10m")
         Duration lockDelay,
 
         @JsonPropertyDescription(
-                "Leader: the holder hands over after this time. Mutex: the sidecar releases a key after this time.")
+                "The longest time for which a holder keeps the lock. In mode Leader, the holder hands over"
+                        + " after this time. In mode Mutex, the sidecar releases a key after this time.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
@@ -152,9 +156,10 @@ public record DistributedLockSpec(
 
         @JsonPropertyDescription(
                 "A health check of the application. A pod tries to get the lock only after the check has"
-                        + " succeeded, and hands over when the check fails. With holdfast.dev/start: WhenHeld, a pod"
-                        + " tries at once, because its application has not started yet. If the check's connection is"
-                        + " refused in such a pod, failures do not count until the next success. Only for mode Leader.")
+                        + " succeeded, and hands over when the check fails. A pod with holdfast.dev/start: WhenHeld"
+                        + " tries to get the lock without waiting for the check, because its application starts only"
+                        + " after that. If such a pod's application refuses the check's connection, failures are"
+                        + " ignored until the check next succeeds. Only for mode Leader.")
         @Nullable
         AppHealth appHealth,
 
@@ -165,20 +170,20 @@ public record DistributedLockSpec(
         @Nullable
         Boolean suspend,
 
-        @JsonPropertyDescription("How many shards the pods divide among them. Choose about four for each pod. If you"
-                + " change the number, the lock pauses until its running rounds have ended, and no pod restarts. Required in mode"
-                + " Shards, and not allowed in other modes.")
+        @JsonPropertyDescription(
+                "How many shards the pods divide among them. Choose about four for each pod. If you change"
+                        + " the number, the lock pauses until the current work on all shards has finished. No pod"
+                        + " restarts. Required in mode Shards, and not allowed in other modes.")
         @Min(2)
         @Max(LockFile.MOST_SHARDS)
         @Nullable
         Integer shards,
 
         @JsonPropertyDescription(
-                "Labels of the pods that should hold the lock, the best first. A pod has the rank of the "
-                        + "first entry that it fully matches. Pods that match no entry come last, but can"
-                        + " still hold the lock. The "
-                        + "lock moves back to a better pod that has been ready for 5 minutes. Only for mode Leader "
-                        + "with one holder.")
+                "Which pods should hold the lock, as sets of pod labels in order of preference. A pod's"
+                        + " rank is the first entry whose labels it all has. Pods that match no entry come last, but"
+                        + " can still hold the lock. The lock moves to a pod with a better rank once that pod has"
+                        + " been ready for 5 minutes. Only for mode Leader with one holder.")
         @Size(max = Preference.MOST_ENTRIES)
         @ValidationRule(
                 value = "self.all(labels, size(labels) > 0)",
@@ -196,10 +201,10 @@ public record DistributedLockSpec(
         List<Map<String, String>> prefer,
 
         @JsonPropertyDescription(
-                "The longest lease that a caller gets for a key. The default is maxLeaseDuration of the node"
-                        + " set. If most nodes of the cluster's Redis restart empty, all locks of the namespace"
-                        + " wait for this long, so set it no higher than your callers need. Only for"
-                        + " mode Mutex.")
+                "The longest lease that a caller gets for a key. The default is maxLeaseDuration of the"
+                        + " node set. If most nodes of the cluster's Redis restart empty, all locks of the namespace"
+                        + " are unavailable for this long. So set it no higher than your callers need. Only for mode"
+                        + " Mutex.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "maxLeaseDuration must be at most 10m")
@@ -207,17 +212,19 @@ public record DistributedLockSpec(
         Duration maxLeaseDuration,
 
         @JsonPropertyDescription(
-                "By default, a holder whose application has never asked for the lock hands over to a pod that waits for"
-                        + " it. With exposure, a holder that is not ready hands over to a ready pod instead. Set this"
-                        + " field to true to switch both off, for example if you route traffic by the holder's label."
-                        + " Only for mode Leader.")
+                "Set true to disable two automatic hand-overs. In a lock without exposure, a holder whose"
+                        + " application has never requested the lock hands over to a pod that is waiting for it. In a"
+                        + " lock with exposure, a holder that is not ready hands over to a ready pod. Disable them if"
+                        + " your pods work without requesting the lock, for example because you route traffic by the"
+                        + " holder's label. Only for mode Leader.")
         @Nullable
         Boolean keepIdleHolder,
 
         @JsonPropertyDescription(
-                "How long a hand-over waits for work that is still stopping, from 10s to 24h. The default is 30s. Set it"
-                        + " above your longest run or step. A pod's grace period, a pause and a failed appHealth end the"
-                        + " wait sooner. Only for mode Leader, and for applications with a client library.")
+                "How long a hand-over waits for work that is still stopping, from 10s to 24h. The default"
+                        + " is 30s. Set it above the longest time that your work needs to stop. The wait ends sooner"
+                        + " if the pod's termination grace period ends, the lock is suspended, or appHealth fails."
+                        + " Only for mode Leader, and for applications with a client library.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
@@ -229,9 +236,10 @@ public record DistributedLockSpec(
         // This is a separate field from handOverTimeout, for compatibility with the CRDs of earlier releases. Those
         // reject every edit of a Shards lock that has handOverTimeout, but simply prune a field that they do not know.
         @JsonPropertyDescription(
-                "How long a shard that must move waits for its running round, from 10s to 24h. The default is 30s. Set"
-                        + " it above your longest round. A pod's grace period and suspend end the wait sooner. Only for"
-                        + " mode Shards, and for applications with a client library.")
+                "How long the hand-over of a shard waits for the shard's current round, which is one call"
+                        + " of your work function. From 10s to 24h. The default is 30s. Set it above your longest"
+                        + " round. The wait ends sooner if the pod's termination grace period ends, or the lock is"
+                        + " suspended. Only for mode Shards, and for applications with a client library.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
@@ -455,8 +463,8 @@ public record DistributedLockSpec(
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Exposure(
             @JsonPropertyDescription(
-                    "Holder: pods get a readiness gate, and only holders are Ready. Disabled: they get none."
-                            + " \"Off\" is the older name of Disabled.")
+                    "Holder: pods get a readiness gate, and only holders are Ready. Disabled: pods get no"
+                            + " readiness gate. \"Off\" is the older name of Disabled.")
             @Default("Off")
             ReadinessGate readinessGate,
 
@@ -512,7 +520,8 @@ public record DistributedLockSpec(
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record AppHealth(
             @JsonPropertyDescription(
-                    "The request to which a healthy application responds with a status from 200 to 399.")
+                    "The HTTP request of the check. A healthy application responds with a status from 200"
+                            + " to 399.")
             @Required
             HttpGet httpGet,
 
@@ -526,8 +535,9 @@ public record DistributedLockSpec(
             int failureThreshold,
 
             @JsonPropertyDescription(
-                    "How long a program under holdfast-run may take until it first passes the check in a term."
-                            + " Failures count only after that. The default is 1m.")
+                    "How long a program that holdfast-run has started may take to pass the check for the"
+                            + " first time. Failures are ignored until the program has passed the check or this time"
+                            + " is over. The default is 1m.")
             @SchemaFrom(type = String.class)
             @DurationField
             @ValidationRule(

@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
         @JsonPropertyDescription(
-                "Every lock has Ready, NodeSetReady and Held. Degraded appears while a holder does not work or gets no"
-                        + " traffic, pods lack the readiness gate, Redis"
-                        + " contradicts a pod, or a WhenHeld pod runs without the lock. A lock also has Suspended with"
-                        + " spec.suspend, Preferred with spec.prefer, StandbyReady if clusters share it, and HandedOver"
-                        + " with the annotation holdfast.dev/hand-over.")
+                "Every lock has the conditions Ready, NodeSetReady and Held. Degraded appears while a"
+                        + " holder does not work or gets no traffic, pods lack the readiness gate, the Redis nodes"
+                        + " contradict what a pod reports, or a WhenHeld pod runs without the lock. Suspended appears"
+                        + " with spec.suspend, and Preferred with spec.prefer. StandbyReady appears if clusters share"
+                        + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over.")
         List<Condition> conditions,
 
         @JsonPropertyDescription(
@@ -35,8 +35,8 @@ public record DistributedLockStatus(
         List<Holder> holders,
 
         @JsonPropertyDescription(
-                "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is pod.cluster."
-                        + " In mode Shards, each name comes with the pod's number of shards.")
+                "The names of the pods that hold the lock, for kubectl get. A pod of another cluster is"
+                        + " written as pod.cluster. In mode Shards, each name comes with the pod's number of shards.")
         @Size(max = 2048)
         @Nullable
         String heldBy,
@@ -44,7 +44,8 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("How many pods of the lock have a running sidecar, including the holder.")
         int candidates,
 
-        @JsonPropertyDescription("How often a pod has acquired the lock, or one of its shards.")
+        @JsonPropertyDescription(
+                "How many times the lock, or one of its shards, has been acquired by any pod.")
         long transitions,
 
         @JsonPropertyDescription(
@@ -52,15 +53,17 @@ public record DistributedLockStatus(
         long observedGeneration,
 
         @JsonPropertyDescription(
-                "The last 20 terms, newest last. A lock with many holders keeps all terms that still run,"
-                        + " and 10 that have ended. In mode Shards, it keeps 32 that have ended. Absent in mode Mutex.")
+                "The last 20 terms, newest last. A term is the time for which one pod held the lock with"
+                        + " one fencing token. For a lock with many holders, the list has all current terms and at"
+                        + " least the last 10 past terms. In mode Shards, it has all current terms and the last 32"
+                        + " past terms. Absent in mode Mutex.")
         @Size(max = LONGEST_HISTORY)
         @Nullable
         List<Turn> history,
 
         @JsonPropertyDescription(
-                "True from the beginning of a pause until every Redis node has confirmed that the pause is over."
-                        + " Otherwise absent.")
+                "Whether the Redis nodes may still have the lock's pause marker. True from the beginning"
+                        + " of a pause until every Redis node has confirmed that the pause is over. Otherwise absent.")
         @Nullable
         Boolean barred,
 
@@ -70,13 +73,15 @@ public record DistributedLockStatus(
         String cluster,
 
         @JsonPropertyDescription(
-                "The clusters that share the lock, as its Redis nodes show them. Absent while too few Redis "
-                        + "nodes respond.")
+                "The clusters that share the lock, as recorded on its Redis nodes. Absent while too few"
+                        + " Redis nodes respond.")
         @Size(max = 9)
         @Nullable
         List<ClusterShare> clusters,
 
-        @JsonPropertyDescription("How far the request in the annotation holdfast.dev/hand-over has come.") @Nullable
+        @JsonPropertyDescription(
+                "The progress of the hand-over that was requested with the annotation"
+                        + " holdfast.dev/hand-over.") @Nullable
         HandOverRequest handOver,
 
         @JsonPropertyDescription(
@@ -86,9 +91,9 @@ public record DistributedLockStatus(
         Integer shards,
 
         @JsonPropertyDescription(
-                "The pods that the condition Degraded is about, sorted by name. Its reason says what is wrong"
-                        + " with them. Absent with the reason NoHealthyPod. After an upgrade from 0.0.6 or earlier, it is"
-                        + " absent until the status next changes.")
+                "The pods that the condition Degraded is about, sorted by name. The condition's reason"
+                        + " says what is wrong with them. Absent if that reason is NoHealthyPod. After an upgrade"
+                        + " from 0.0.6 or earlier, it is absent until the status next changes.")
         @Size(max = MOST_DEGRADED_PODS)
         @Nullable
         List<String> degradedPods) {
@@ -224,7 +229,9 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The value of the annotation.") @Size(max = 320)
             String request,
 
-            @JsonPropertyDescription("The fencing token of the holder that was asked. Absent before that.") @Nullable
+            @JsonPropertyDescription(
+                    "The fencing token of the holder that was asked to hand over. Absent until a holder"
+                            + " has been asked.") @Nullable
             Long fencingToken) {}
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -237,7 +244,8 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The holder's slot or shard, from 0. Absent if the lock has one holder.") @Nullable
             Integer slot,
 
-            @JsonPropertyDescription("The holder's fencing token. It is greater than every earlier one of the slot.")
+            @JsonPropertyDescription(
+                    "The holder's fencing token. It is greater than every earlier token of the same slot.")
             long fencingToken,
 
             @JsonPropertyDescription("When the pod acquired the lock, by the clock of its Kubernetes node.") @Nullable
@@ -257,7 +265,8 @@ public record DistributedLockStatus(
     /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Turn(
-            @JsonPropertyDescription("The pod that held the lock. A pod of another cluster is pod.cluster.")
+            @JsonPropertyDescription(
+                    "The pod that held the lock. A pod of another cluster is written as pod.cluster.")
             @Size(max = 320)
             String pod,
 
@@ -271,19 +280,23 @@ public record DistributedLockStatus(
             @Size(max = 64)
             String since,
 
-            @JsonPropertyDescription("When the term ended, or when the end was noticed. Absent while the pod holds.")
+            @JsonPropertyDescription(
+                    "When the term ended, or when the end was noticed. Absent while the pod still holds"
+                            + " the lock.")
             @Size(max = 64)
             @Nullable
             String until,
 
             @JsonPropertyDescription(
-                    "How the term ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy, LostQuorum, "
-                            + "Vanished or Unknown. Later versions may add words. Absent while the pod holds.")
+                    "How the term ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy,"
+                            + " LostQuorum, Vanished or Unknown. Later versions may add values. Absent while the pod"
+                            + " still holds the lock.")
             @Size(max = 64)
             @Nullable
             String ended,
 
-            @JsonPropertyDescription("A sentence for people about why the term ended.") @Size(max = 256) @Nullable
+            @JsonPropertyDescription(
+                    "A human-readable explanation of why the term ended.") @Size(max = 256) @Nullable
             String message) {
 
         /**

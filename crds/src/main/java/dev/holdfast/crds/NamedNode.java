@@ -19,7 +19,8 @@ import java.util.Map;
         message =
                 "only a Redis node that the operator runs has a Service; add run: true, or remove serviceType and serviceAnnotations")
 public record NamedNode(
-        @JsonPropertyDescription("Where all clusters reach the Redis node, as host:port.")
+        @JsonPropertyDescription(
+                "The address at which all clusters reach the Redis node, as host:port.")
         @Required
         @ValidationRule(
                 value = "self == oldSelf",
@@ -41,7 +42,8 @@ public record NamedNode(
         String address,
 
         @JsonPropertyDescription(
-                "Whether the operator of the cluster with this name runs the Redis node. If false, you run it yourself.")
+                "Whether Holdfast's operator runs the Redis node, in the cluster that this entry is named"
+                        + " after. If false, you run it yourself.")
         @Default("false")
         @ValidationRule(value = "self == oldSelf", message = "run never changes; make a new node set")
         boolean run,

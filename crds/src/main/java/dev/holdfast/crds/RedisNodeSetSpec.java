@@ -49,22 +49,23 @@ public record RedisNodeSetSpec(
         @ValidationRule(value = "self == oldSelf", message = "nodes never changes; make a new node set")
         int nodes,
 
-        @JsonPropertyDescription("How many pods may use the locks of this node set. This number sets each Redis node's "
-                + "connection limit, and its memory limit unless resources has one.")
+        @JsonPropertyDescription(
+                "How many pods may use the locks of this node set. This number sets each Redis node's"
+                        + " connection limit. It also sets the memory limit, unless you set one in resources.")
         @Default("1000")
         @Min(1)
         @Max(100_000)
         int pods,
 
         @JsonPropertyDescription(
-                "The image of the Redis nodes. Valkey, or Redis 6.2 or later. The cluster's Redis needs "
-                        + "Redis 7 or later.")
+                "The image of the Redis nodes. Valkey, or Redis 6.2 or later. If you use Redis for the"
+                        + " default node set, named cluster, it must be version 7 or later.")
         @Default(QUALIFIED_DEFAULT_IMAGE)
         @Size(min = 1, max = 512)
         String image,
 
         @JsonPropertyDescription(
-                "Secrets to pull the image. By default, those of the namespace's default ServiceAccount.")
+                "Pull secrets for the image. By default, those of the namespace's default ServiceAccount.")
         @Size(max = 20)
         List<PullSecret> imagePullSecrets,
 
@@ -83,7 +84,7 @@ public record RedisNodeSetSpec(
 
         @JsonPropertyDescription(
                 "A volume for each Redis node. Without it, a Redis node that restarts loses its data and"
-                        + " goes into quarantine.")
+                        + " goes into quarantine, during which it cannot vote.")
         @ValidationRule(value = "self == oldSelf", message = "storage never changes; make a new node set")
         @Nullable
         Storage storage,
@@ -106,7 +107,8 @@ public record RedisNodeSetSpec(
         External external,
 
         @JsonPropertyDescription(
-                "Further labels of the Redis pods and their StatefulSets. A change replaces the pods, one at a time.")
+                "Additional labels of the Redis pods and their StatefulSets. A change replaces the pods,"
+                        + " one at a time.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @ValidationRule(value = VALID_KEYS_RULE, message = INVALID_KEY_MESSAGE)
         @ValidationRule(value = NO_RESERVED_KEYS_RULE, message = RESERVED_KEY_MESSAGE)
@@ -133,7 +135,7 @@ public record RedisNodeSetSpec(
                 message = "a Redis node must never be restored from a backup; remove velero.io/exclude-from-backup")
         Map<String, String> podLabels,
 
-        @JsonPropertyDescription("Further annotations of the Redis pods, with at most " + MAX_ANNOTATION_CHARS
+        @JsonPropertyDescription("Additional annotations of the Redis pods, with at most " + MAX_ANNOTATION_CHARS
                 + " characters in all. A change replaces the pods, one at a time.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @ValidationRule(value = VALID_KEYS_RULE, message = INVALID_KEY_MESSAGE)
@@ -306,7 +308,8 @@ public record RedisNodeSetSpec(
                     message = "size is an amount of bytes, such as 1Gi")
             String size,
 
-            @JsonPropertyDescription("The volume's StorageClass. The default is that of the cluster.")
+            @JsonPropertyDescription(
+                    "The volume's StorageClass. If absent, the cluster's default applies.")
             @Size(min = 1, max = 253)
             // This rule applies only on creation. The name is immutable, so an existing set with an invalid one could
             // otherwise never be edited again.
@@ -319,13 +322,15 @@ public record RedisNodeSetSpec(
 
     /** The requests and limits of a Redis container, as Kubernetes quantities by resource name. */
     public record Resources(
-            @JsonPropertyDescription("What each Redis node requests.")
+            @JsonPropertyDescription(
+                    "The resource requests of each Redis node.")
             @ValidationRule(
                     value = VALID_QUANTITIES_RULE,
                     message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> requests,
 
-            @JsonPropertyDescription("The most that each Redis node may use.")
+            @JsonPropertyDescription(
+                    "The resource limits of each Redis node.")
             @ValidationRule(
                     value = VALID_QUANTITIES_RULE,
                     message = "write amounts such as 100m for cpu and 128Mi for memory")
@@ -357,13 +362,15 @@ public record RedisNodeSetSpec(
             List<Toleration> tolerations,
 
             @JsonPropertyDescription(
-                    "Preferred: the scheduler tries to use different Kubernetes nodes, and the operator moves "
-                            + "Redis nodes that share one. Required: a Redis node waits for a Kubernetes node of its "
-                            + "own.")
+                    "Whether the Redis nodes must run on different Kubernetes nodes. Preferred: the"
+                            + " scheduler tries to separate them, and the operator moves Redis nodes that share a"
+                            + " Kubernetes node. Required: a Redis pod stays Pending until it can have a Kubernetes"
+                            + " node of its own.")
             @Default("Preferred")
             Spread spread,
 
-            @JsonPropertyDescription("The PriorityClass of the Redis pods. The default is that of the cluster.")
+            @JsonPropertyDescription(
+                    "The PriorityClass of the Redis pods. If absent, the cluster's default applies.")
             @Size(min = 1, max = 253)
             @Nullable
             String priorityClassName) {
@@ -468,9 +475,10 @@ public record RedisNodeSetSpec(
             Tls tls,
 
             @JsonPropertyDescription(
-                    "The clusters that share the locks of this set, by the chart's clusterName. Apply the"
-                            + " same set in each cluster, with the same namespace and name. Do not list witness sites. Remove a "
-                            + "cluster that is gone for good.")
+                    "The clusters that share the locks of this set, each named by the clusterName value of"
+                            + " its Helm release. Apply the same set in each cluster, with the same namespace and"
+                            + " name. Do not list a witness, which is a site that only runs a Redis node. Remove a"
+                            + " cluster that has been shut down permanently.")
             @Size(min = 1, max = 9)
             @ValidationRule(
                     value = "self.all(name, name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))",
@@ -481,16 +489,17 @@ public record RedisNodeSetSpec(
             List<String> clusters,
 
             @JsonPropertyDescription(
-                    "Whether each Redis node keeps everything through a restart: appendonly yes, appendfsync "
-                            + "always, and a volume. A durable Redis node votes again at once after a restart."
-                            + " Holdfast can check only appendonly. A set with storage is always durable if the"
-                            + " operators run all its Redis nodes.")
+                    "Whether each Redis node keeps all its data through a restart. That requires"
+                            + " appendonly yes, appendfsync always, and a persistent volume. A durable Redis node"
+                            + " votes again at once after a restart. Holdfast can check only appendonly. A set with"
+                            + " storage is always durable if all its Redis nodes are run by Holdfast's operators.")
             @Nullable
             Boolean durable,
 
             @JsonPropertyDescription(
-                    "Instead of endpoints: 1, 3, 5, 7 or 9 Redis nodes, each under the clusterName of its"
-                            + " cluster. Each must be a separate server. If you set nodes, also set clusters.")
+                    "An alternative to endpoints: a map of 1, 3, 5, 7 or 9 Redis nodes. Each key is the"
+                            + " clusterName of the cluster in which that Redis node runs. Each Redis node must be a"
+                            + " separate server. If you set nodes, also set clusters.")
             @Size(min = 1, max = 9)
             @ValidationRule(value = "size(self) in [1, 3, 5, 7, 9]", message = "list 1, 3, 5, 7 or 9 Redis nodes")
             @ValidationRule(

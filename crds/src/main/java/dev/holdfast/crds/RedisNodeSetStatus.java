@@ -57,7 +57,8 @@ public record RedisNodeSetStatus(
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Node(
             @JsonPropertyDescription(
-                    "The Redis node's StatefulSet. For an external Redis node, its position in endpoints, from 0.")
+                    "The name of the Redis node's StatefulSet. For an external Redis node, its position in"
+                            + " endpoints, from 0.")
             String name,
 
             @JsonPropertyDescription("The address that sidecars connect to.")
@@ -70,7 +71,8 @@ public record RedisNodeSetStatus(
             String reason,
 
             @JsonPropertyDescription(
-                    "The IP address that sidecars use while DNS gives no response. Absent for external Redis nodes.")
+                    "The IP address that sidecars use while DNS does not respond. Absent for external"
+                            + " Redis nodes.")
             @Nullable
             String clusterIP) {
 

@@ -25,9 +25,9 @@ final class ResourcesPage {
             <!-- Made from crds/*.yml; see ResourcesPageTest. -->
             # Resources
 
-            Every field of the two resources. The API server refuses a wrong value and says why. Write durations as in Go: `10s`, `1.5s`, `1m30s` or `500ms`.
-            Parts of a millisecond do not count. Conditions and tolerations have the usual fields of Kubernetes. Entries of `status.holders` have the fields of `status.holder`.
-            See also [what works in each mode](modes.md), and [what each condition means](troubleshooting.md).
+            This page lists every field of Holdfast's two custom resources. The API server refuses an invalid value and says why. Write durations as in Go: `10s`, `1.5s`, `1m30s` or `500ms`.
+            Fractions of a millisecond are ignored. Conditions and tolerations have the usual fields of Kubernetes. Entries of `status.holders` have the fields of `status.holder`.
+            See also [the glossary](glossary.md), [what works in each mode](modes.md), and [what each condition means](troubleshooting.md).
             """;
 
     /** Lists whose entries the header describes. */
@@ -57,13 +57,13 @@ final class ResourcesPage {
         line("");
         line("`apiVersion: " + definition.getSpec().getGroup() + '/' + version.getName() + "`, `kind: "
                 + names.getKind()
-                + "`, namespaced; for kubectl `" + names.getPlural() + "`, short `"
+                + "`, namespaced. In kubectl, use `" + names.getPlural() + "` or the short name `"
                 + String.join("`, `", names.getShortNames()) + "`. Columns: "
                 + version.getAdditionalPrinterColumns().stream()
                         .map(CustomResourceColumnDefinition::getName)
                         .collect(Collectors.joining(", "))
                 + '.');
-        rules("The name", root);
+        rules("The API server refuses an invalid name with this explanation", root);
         table("Spec", property(root, "spec"), "spec");
         table("Status", property(root, "status"), "status");
     }
