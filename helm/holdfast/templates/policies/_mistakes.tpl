@@ -36,7 +36,7 @@ variables:
     expression: "['false', 'disabled', 'no', 'off', '0']"
   - name: optsOut
     expression: variables.label.lowerAscii() in variables.refusals
-  # The keys that are meant for Holdfast, on the pod first and then around it.
+  # The label and annotation keys that are meant for Holdfast: first those of the pod, then those of the enclosing objects.
   - name: keys
     expression: >-
       ([dyn(variables.pod.?metadata.orValue({}))] + {{ .around }}).map(m,
@@ -48,8 +48,8 @@ variables:
       '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
       '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|requested|failed|nudge)[.]holdfast[.]dev/.+)$|' +
       '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
-  # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
-  # newer version, so it must not stop a pod after a rollback.
+  # `meant` is set if an unknown key looks like a misspelling, and the correct key does not already give the pod that
+  # setting. Any other unknown key may belong to a newer version, so it must not block a pod after a rollback.
   - name: unknown
     expression: >-
       variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
@@ -71,7 +71,7 @@ variables:
           : ''})
   - name: misspelled
     expression: variables.unknown.filter(it, it.meant != '')
-  # What an earlier injection has left in a pod that was copied.
+  # The containers that an earlier injection has left in a copied pod.
   - name: sidecars
     expression: >-
       variables.pod.spec.?initContainers.orValue([]).filter(c,
@@ -92,7 +92,8 @@ variables:
     expression: >-
       variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
         !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
-  # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+  # Why the pod must not be created; empty if it may. Only the first reason is reported, because one mistake often causes
+  # several.
   - name: mistake
     expression: >-
       variables.isCopy

@@ -34,7 +34,7 @@ spec:
     - name: has-no-controller
       expression: "!object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))"
   variables:
-    # The annotations that are missing in the template, after the change and before it.
+    # The annotations that are missing in the pod template, first for the new object and then for the old one.
     - name: misplaced
       expression: >-
         [dyn(object), dyn(oldObject)].map(it, it == null ? [] :

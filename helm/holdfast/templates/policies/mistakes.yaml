@@ -18,7 +18,8 @@ metadata:
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
 spec:
-  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every pod. A pod with so many keys that CEL's cost limit is exceeded must still be
+  # admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -56,11 +57,12 @@ spec:
     - name: ignored
       expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
     {{- if $isWorkload }}
-    # Kubernetes and Kustomize repeat the keys of a template around it, which does no harm.
+    # Keys that are on an enclosing object but not on the pod template. Keys on both are harmless: Kubernetes and Kustomize
+    # copy them.
     - name: misplaced
       expression: >-
         (variables.keys[1] + variables.keys[2]).filter(it, !(it in variables.keys[0])).map(it, string(it.kind + ' ' + it.key))
-    # The values of the wrong form. Only the webhook knows which amounts fit the namespace.
+    # Annotations with malformed values. Only the webhook can check whether resource quantities fit the namespace's limits.
     - name: malformed
       expression: >-
         variables.keys[0].filter(it, it.kind == 'annotation' && it.value.trim() != '' && (

@@ -13,7 +13,8 @@ metadata:
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
 spec:
-  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every namespace. A namespace with so many keys that CEL's cost limit is exceeded must still
+  # be admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -41,7 +42,7 @@ spec:
     - name: unknown
       expression: >-
         variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
-    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    # Checks only the labels that this request writes. An existing mistake must not block other changes of the namespace.
     - name: misspelled
       expression: >-
         variables.unknown.filter(key,

@@ -24,7 +24,7 @@ spec:
         resources: [redisnodesets]
         scope: Namespaced
   validations:
-    # A namespace that is being deleted takes its locks along.
+    # Allows the deletion if the whole namespace is being deleted, because its locks are deleted too.
     - expression: >-
         params.spec.?nodeSet.orValue('') != oldObject.metadata.name || has(namespaceObject.metadata.deletionTimestamp)
       messageExpression: >-

@@ -21,9 +21,10 @@ spec:
         operations: [UPDATE]
         resources: [pods/status]
         scope: Namespaced
-  # Applies to accounts with the role holdfast-sidecar, which have the otherwise unused right to report podconditions.
-  # Accounts that may also update pods/status got that right elsewhere, and are not limited. A selector by label would leave
-  # pods without the label open. The operator is excluded, because it patches the Redis pods in its own namespace.
+  # Applies to accounts with the role holdfast-sidecar, recognized by the otherwise unused permission to report
+  # podconditions. Accounts that may also update pods/status got that permission elsewhere, and are exempt. The policy has
+  # no label selector, because that would leave pods without the label unprotected. The operator is excluded, because it
+  # patches the Redis pods in its own namespace.
   matchConditions:
     - name: has-the-right-from-holdfast
       expression: >-
@@ -74,7 +75,7 @@ spec:
         variables.newConditions.all(c, !c.type.startsWith('holdfast.dev/') || c.type in variables.locks)
       message: a workload may set only the conditions of the locks in its pod's annotation holdfast.dev/locks
       reason: Forbidden
-    # Only what changes counts. Otherwise an older condition could keep a sidecar from giving up its lock.
+    # Checks only what the request changes. Otherwise an existing condition could keep a sidecar from giving up its lock.
     - expression: >-
         size(variables.newConditions) <= size(variables.oldConditions) ||
         size(variables.newConditions.filter(c, c.type.startsWith('holdfast.dev/'))) <= 64

@@ -16,7 +16,8 @@ metadata:
     {{- include "holdfast.labels" $ | nindent 4 }}
 spec:
   {{- if eq $name "holdfast-lock-bound" }}
-  # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
+  # During an upgrade, a replica of an older version may serve the webhook, and admit the lock without setting nodeSet. This
+  # policy catches that.
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
@@ -38,7 +39,8 @@ spec:
         the upgrade of Holdfast is complete (kubectl -n {{ $.Release.Namespace }} rollout status deployment/holdfast-operator)
       reason: Forbidden
   {{- else if eq $name "holdfast-lock-label" }}
-  # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
+  # The operator creates a node set for a lock with this label. The permission to write locks must not be enough to create a
+  # node set.
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
@@ -86,7 +88,8 @@ spec:
         (oldObject == null ? 'its pods run there' : 'a lock never changes its Redis nodes') +
         "; to move it to this namespace's own Redis nodes, scale its pods to zero, delete it and apply it again"
   {{- else }}
-  # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
+  # Without its Redis nodes, a lock is unavailable until all its pods are gone. That cannot cause a second holder, so the
+  # policy may fail open.
   failurePolicy: Ignore
   # The policy runs once for each lock that the webhook has bound to the set.
   paramKind:
@@ -106,7 +109,7 @@ spec:
     - name: is-the-set-own
       expression: oldObject.metadata.name == 'own'
   validations:
-    # A namespace that is being deleted takes its locks along.
+    # Allows the deletion if the whole namespace is being deleted, because its locks are deleted too.
     - expression: >-
         params.spec.?nodeSet.orValue('') != 'own' || params.?status.?candidates.orValue(0) == 0 ||
         has(namespaceObject.metadata.deletionTimestamp)

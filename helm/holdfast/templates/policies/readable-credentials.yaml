@@ -24,7 +24,8 @@ spec:
   matchConditions:
     - name: names-a-secret
       expression: has(object.spec.external) && has(object.spec.external.credentialsSecret)
-    # New addresses get the password too, and so does a new image of a node that the operator runs.
+    # Updates are checked too, because the password would be sent to new addresses, or given to a new image of a Redis node
+    # that the operator runs.
     - name: changes-it
       expression: >-
         oldObject == null || !has(oldObject.spec.external) || object.spec.external != oldObject.spec.external ||
@@ -37,7 +38,8 @@ spec:
         'the operator would log in to these Redis nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
       reason: Forbidden
-    # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
+    # The operator exposes a Redis node with `run` through a Service whose annotations the author chooses. So the author
+    # must be allowed to create Services.
     - expression: >-
         !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
         authorizer.group('').resource('services').namespace(request.namespace).check('create').allowed()

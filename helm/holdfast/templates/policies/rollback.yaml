@@ -12,7 +12,8 @@ metadata:
 spec:
   failurePolicy: Ignore
   paramKind:
-    # The API server watches Secrets anyway. For another built-in kind, it would never watch again after an uninstall.
+    # The parameter is a Secret, because the API server always watches Secrets. With another built-in kind, the API server
+    # would stop its watch after an uninstall and never restart it.
     apiVersion: v1
     kind: Secret
   matchConstraints:
@@ -40,7 +41,8 @@ spec:
       expression: params.metadata.?annotations.orValue({})
     - name: fields
       expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
-    # Versions before 0.0.3 know neither pauses nor clusters. Their charts have no number of their own.
+    # Versions before 0.0.3 support neither pauses nor locks across clusters. Their charts have no version number of their
+    # own.
     - name: isOld
       expression: >-
         request.kind.kind == 'Deployment'

@@ -42,7 +42,7 @@ spec:
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # The operator hands only such a lock over in a rollout.
+    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
     - name: exposed
       expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders

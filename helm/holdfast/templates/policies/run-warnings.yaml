@@ -33,7 +33,7 @@ spec:
   variables:
     - name: pod
       expression: dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template
-    # The command lines of each container that names holdfast-run. A probe that is absent has an empty one.
+    # The command lines of each container that uses holdfast-run. An absent probe has an empty command line.
     - name: supervised
       expression: >-
         variables.pod.spec.containers.map(c, {

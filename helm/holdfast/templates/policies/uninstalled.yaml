@@ -11,7 +11,7 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 spec:
-  # Without the definition of locks, the policy does nothing.
+  # Without the DistributedLock CRD, the policy does nothing.
   failurePolicy: Ignore
   paramKind:
     apiVersion: holdfast.dev/v1alpha1

@@ -7,11 +7,11 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
-  # To find out whether another machine can take a Redis node, and which machines are cordoned.
+  # To find out whether a Redis node can move to another Kubernetes node, and which Kubernetes nodes are cordoned.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
-  # To find out whether its volume can follow it.
+  # To find out whether a Redis node's volume can move with it.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]

@@ -10,7 +10,7 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
   {{- if .Values.clusterName }}
-  # Its uid distinguishes this cluster from a copy with the same name.
+  # This namespace's uid distinguishes this cluster from a copy with the same name.
   - apiGroups: [""]
     resources: [namespaces]
     resourceNames: [kube-system]

@@ -23,7 +23,8 @@ rules:
     verbs: [patch]
   {{- end }}
   {{- if and .Values.watchNamespaces (not .Values.clusterNodeSet.enabled) .Values.policies.injected.enabled }}
-  # For the policy holdfast-rollback. Otherwise the role for locks has these rights here.
+  # For the policy holdfast-rollback. Needed only if the operator's main role does not grant these permissions in this
+  # namespace.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]

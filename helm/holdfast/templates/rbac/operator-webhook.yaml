@@ -10,7 +10,7 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
 {{- if eq .Values.webhook.certificate.source "Operator" }}
 rules:
-  # The operator changes only caBundle. list and watch: to write it again at once if a tool removes it.
+  # The operator changes only caBundle. list and watch: to restore caBundle at once if a tool removes it.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [holdfast]

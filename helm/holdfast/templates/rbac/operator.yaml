@@ -12,7 +12,8 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
-  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  # To create the RedisNodeSet `own` in a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a
+  # name.
   - apiGroups: [holdfast.dev]
     resources: [redisnodesets]
     verbs: [create]
@@ -25,7 +26,7 @@ rules:
     resources: [distributedlocks/finalizers, redisnodesets/finalizers]
     verbs: [update]
   # Configuration and passwords of sidecars and Redis nodes. get: for the Secret of external nodes, and for a Secret that
-  # the cache does not show yet. Otherwise the operator could replace a password that is in use.
+  # the cache does not show yet. Without that read, the operator could replace a password that is in use.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update]
@@ -72,18 +73,20 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices/restricted]
     verbs: [create]
-  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only rights that it has
+  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only permissions that it
+  # has
   # itself.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their Kubernetes nodes. get: for a Redis
+  # node's
   # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # To find the volume of a Redis node that shares its machine with another, or one from a backup. patch: for the label that
-  # keeps it out of backups, because claim templates are immutable.
+  # To find the volume of a Redis node that shares its Kubernetes node with another, or a volume that was restored from a
+  # backup. patch: for the label that keeps a volume out of backups, because claim templates are immutable.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, patch]
@@ -96,7 +99,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # Only to bind holdfast-sidecar, which has this right.
+  # Only to bind holdfast-sidecar, which has this permission.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]

@@ -10,7 +10,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # There is no such resource. By this right, the policy recognizes the accounts with this role.
+  # There is no such resource. The policy holdfast-own-condition uses this permission to recognize accounts with this role.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]

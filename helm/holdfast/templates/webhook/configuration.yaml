@@ -38,7 +38,8 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: None
     timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}
-  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  # Binds a new lock to its namespace's own node set. Only namespaces labelled holdfast.dev/nodes=own depend on this
+  # webhook.
   - name: own-nodes.holdfast.dev
     {{- include "holdfast.webhook.call" . | nindent 4 }}
     rules:
@@ -54,12 +55,13 @@ webhooks:
     matchConditions:
       - name: names-no-node-set
         expression: "!object.?spec.?nodeSet.hasValue()"
-    # Otherwise the lock would stay on the cluster's Redis for good.
+    # A lock that was admitted without the webhook would stay on the cluster's Redis, because nodeSet is immutable.
     failurePolicy: Fail
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}
-  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  # Keeps the nodeSet that the webhook above has set. The lock's manifest lacks that field, so kubectl replace would remove
+  # it. This webhook selects by the lock's label, because the namespace may have lost its label meanwhile.
   - name: keep-nodes.holdfast.dev
     {{- include "holdfast.webhook.call" . | nindent 4 }}
     rules:
@@ -68,7 +70,7 @@ webhooks:
         operations: [UPDATE]
         resources: [distributedlocks]
         scope: Namespaced
-    # It is enough that the old lock has the label.
+    # The selector also matches if only the old version of the lock has the label.
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own

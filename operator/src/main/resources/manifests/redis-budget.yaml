@@ -1,4 +1,4 @@
-# Allows the eviction of one node at a time, and only while all others vote. A node is Ready only while it votes.
+# Allows the eviction of one Redis node at a time, and only while all others vote. A Redis pod is Ready only while it votes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 spec:

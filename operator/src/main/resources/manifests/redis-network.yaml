@@ -1,4 +1,4 @@
-# Injected pods and the operator can reach the nodes of a set. Nodes open no connections.
+# Injected pods and the operator can reach the Redis nodes of a set. The Redis nodes cannot open connections.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 spec:
@@ -11,7 +11,7 @@ spec:
         - podSelector:
             matchLabels:
               holdfast.dev/inject: "true"
-        # With the namespace of the operator.
+        # The operator adds a selector for its own namespace.
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: holdfast

@@ -5,14 +5,15 @@ apiVersion: apps/v1
 kind: StatefulSet
 spec:
   replicas: 1
-  # The operator replaces the pods. Otherwise a change of all templates would restart all nodes at once.
+  # The operator replaces the pods one at a time. With rolling updates, a change of the set would restart all Redis nodes at
+  # once.
   updateStrategy:
     type: OnDelete
-  # The data is useless for another set, even if it has the same name.
+  # Volumes are deleted with the set, because their data is useless for a new set, even if it has the same name.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Delete
     whenScaled: Retain
-  # Only for a set with storage, which has the size and the class.
+  # Only for a set with spec.storage, which supplies the size and the StorageClass.
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -24,7 +25,7 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 5
       # The operator sets this condition when the node votes. Until then, the disruption budget protects the other
-      # nodes, even while the operator is away.
+      # nodes, even while the operator is down.
       readinessGates:
         - conditionType: holdfast.dev/votes
       securityContext:
@@ -36,7 +37,7 @@ spec:
         fsGroup: 999
         seccompProfile:
           type: RuntimeDefault
-      # SpreadRule completes these, and expects the one for machines first.
+      # SpreadRule completes these, and expects the constraint for Kubernetes nodes first.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -47,9 +48,10 @@ spec:
       containers:
         - name: redis
           imagePullPolicy: IfNotPresent
-          # A node with storage never loads functions.rdb, because it has an append-only file. So its first one begins with
-          # the functions. Redis moves this file to appendonlydir. Without storage, the copy has no effect. The server has
-          # another name in images of Valkey. With storage, redis-storage.sh runs first.
+          # A Redis node with storage loads its append-only file and ignores functions.rdb. So at the first start, the
+          # command copies functions.rdb to be the initial append-only file, which Redis then moves to appendonlydir.
+          # Without storage, the copy has no effect. The server's binary is valkey-server or redis-server, depending on the
+          # image. With storage, redis-storage.sh runs first.
           command:
             - sh
             - -c

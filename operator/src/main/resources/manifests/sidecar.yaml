@@ -18,25 +18,28 @@ env:
   - {name: HOLDFAST_LOCKS, value: /etc/holdfast-locks}
 ports:
   - {name: holdfast-health, containerPort: 4041, protocol: TCP}
-# The application's containers start when this passes. A pod with holdfast.dev/start: Immediately does not get it.
-# The start takes two seconds of CPU, so on a full Kubernetes node it can take minutes. A restart would only repeat it.
+# The application's containers start when this probe passes. A pod with holdfast.dev/start: Immediately gets no such probe.
+# The threshold is high, because the sidecar needs two seconds of CPU to start, which can take minutes on a busy Kubernetes
+# node. A restart would only repeat that work.
 startupProbe:
   httpGet: {path: /startupz, port: 4041}
   periodSeconds: 1
   timeoutSeconds: 10
   failureThreshold: 300
-# A sidecar that lacks CPU can take over ten seconds to respond, and would need minutes to start again.
+# The probe is tolerant, because a CPU-starved sidecar can take over ten seconds to respond, and would need minutes to start
+# again.
 livenessProbe:
   httpGet: {path: /livez, port: 4041}
   periodSeconds: 10
   timeoutSeconds: 30
   failureThreshold: 6
-# The kubelet calls this as soon as the pod begins to end. SIGTERM comes only after the application's end. The kubelet ignores the
-# status of the answer, so an image without this route does no harm.
+# The kubelet calls this hook as soon as the pod begins to terminate, whereas SIGTERM comes only after the application has
+# exited. The kubelet ignores the response's status, so an image without this route does no harm.
 lifecycle:
   preStop:
     httpGet: {path: /ending, port: 4041}
-# Usually no user, so that the sidecar runs as the pod's user, or as the image's. OpenShift assigns one, and refuses a fixed one.
+# Usually runAsUser is not set, so that the sidecar runs as the pod's user, or as the image's. OpenShift assigns one, and
+# refuses a fixed one.
 securityContext:
   runAsNonRoot: true
   allowPrivilegeEscalation: false

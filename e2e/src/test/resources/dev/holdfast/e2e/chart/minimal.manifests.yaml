@@ -23,11 +23,11 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 rules:
-  # To find out whether another machine can take a Redis node, and which machines are cordoned.
+  # To find out whether a Redis node can move to another Kubernetes node, and which Kubernetes nodes are cordoned.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
-  # To find out whether its volume can follow it.
+  # To find out whether a Redis node's volume can move with it.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
@@ -79,7 +79,8 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
-  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  # To create the RedisNodeSet `own` in a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a
+  # name.
   - apiGroups: [holdfast.dev]
     resources: [redisnodesets]
     verbs: [create]
@@ -92,7 +93,7 @@ rules:
     resources: [distributedlocks/finalizers, redisnodesets/finalizers]
     verbs: [update]
   # Configuration and passwords of sidecars and Redis nodes. get: for the Secret of external nodes, and for a Secret that
-  # the cache does not show yet. Otherwise the operator could replace a password that is in use.
+  # the cache does not show yet. Without that read, the operator could replace a password that is in use.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update]
@@ -139,18 +140,20 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices/restricted]
     verbs: [create]
-  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only rights that it has
+  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only permissions that it
+  # has
   # itself.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their Kubernetes nodes. get: for a Redis
+  # node's
   # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # To find the volume of a Redis node that shares its machine with another, or one from a backup. patch: for the label that
-  # keeps it out of backups, because claim templates are immutable.
+  # To find the volume of a Redis node that shares its Kubernetes node with another, or a volume that was restored from a
+  # backup. patch: for the label that keeps a volume out of backups, because claim templates are immutable.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, patch]
@@ -163,7 +166,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # Only to bind holdfast-sidecar, which has this right.
+  # Only to bind holdfast-sidecar, which has this permission.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
@@ -187,7 +190,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # There is no such resource. By this right, the policy recognizes the accounts with this role.
+  # There is no such resource. The policy holdfast-own-condition uses this permission to recognize accounts with this role.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
@@ -555,7 +558,8 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: None
     timeoutSeconds: 5
-  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  # Binds a new lock to its namespace's own node set. Only namespaces labelled holdfast.dev/nodes=own depend on this
+  # webhook.
   - name: own-nodes.holdfast.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -588,12 +592,13 @@ webhooks:
     matchConditions:
       - name: names-no-node-set
         expression: "!object.?spec.?nodeSet.hasValue()"
-    # Otherwise the lock would stay on the cluster's Redis for good.
+    # A lock that was admitted without the webhook would stay on the cluster's Redis, because nodeSet is immutable.
     failurePolicy: Fail
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 5
-  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  # Keeps the nodeSet that the webhook above has set. The lock's manifest lacks that field, so kubectl replace would remove
+  # it. This webhook selects by the lock's label, because the namespace may have lost its label meanwhile.
   - name: keep-nodes.holdfast.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -609,7 +614,7 @@ webhooks:
         operations: [UPDATE]
         resources: [distributedlocks]
         scope: Namespaced
-    # It is enough that the old lock has the label.
+    # The selector also matches if only the old version of the lock has the label.
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own

@@ -108,11 +108,11 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 rules:
-  # To find out whether another machine can take a Redis node, and which machines are cordoned.
+  # To find out whether a Redis node can move to another Kubernetes node, and which Kubernetes nodes are cordoned.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
-  # To find out whether its volume can follow it.
+  # To find out whether a Redis node's volume can move with it.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
@@ -165,7 +165,8 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [distributedlocks, redisnodesets]
     verbs: [get, list, watch]
-  # The set own of a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a name.
+  # To create the RedisNodeSet `own` in a namespace with the label holdfast.dev/nodes. RBAC cannot limit the creation to a
+  # name.
   - apiGroups: [holdfast.dev]
     resources: [redisnodesets]
     verbs: [create]
@@ -178,7 +179,7 @@ rules:
     resources: [distributedlocks/finalizers, redisnodesets/finalizers]
     verbs: [update]
   # Configuration and passwords of sidecars and Redis nodes. get: for the Secret of external nodes, and for a Secret that
-  # the cache does not show yet. Otherwise the operator could replace a password that is in use.
+  # the cache does not show yet. Without that read, the operator could replace a password that is in use.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update]
@@ -225,18 +226,20 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices/restricted]
     verbs: [create]
-  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only rights that it has
+  # Bind the role holdfast-sidecar to the ServiceAccounts of a lock's pods. The operator can grant only permissions that it
+  # has
   # itself.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     verbs: [list, watch, create, patch, delete]
-  # Pod conditions show candidates and holders, and the pods of Redis nodes show their machines. get: for a Redis node's
+  # Pod conditions show candidates and holders, and the pods of Redis nodes show their Kubernetes nodes. get: for a Redis
+  # node's
   # pod before its replacement.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
-  # To find the volume of a Redis node that shares its machine with another, or one from a backup. patch: for the label that
-  # keeps it out of backups, because claim templates are immutable.
+  # To find the volume of a Redis node that shares its Kubernetes node with another, or a volume that was restored from a
+  # backup. patch: for the label that keeps a volume out of backups, because claim templates are immutable.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, patch]
@@ -249,7 +252,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # Only to bind holdfast-sidecar, which has this right.
+  # Only to bind holdfast-sidecar, which has this permission.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
@@ -273,7 +276,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # There is no such resource. By this right, the policy recognizes the accounts with this role.
+  # There is no such resource. The policy holdfast-own-condition uses this permission to recognize accounts with this role.
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
@@ -711,7 +714,8 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: None
     timeoutSeconds: 10
-  # Gives a new lock the own nodes of its namespace. Only namespaces with the label depend on it.
+  # Binds a new lock to its namespace's own node set. Only namespaces labelled holdfast.dev/nodes=own depend on this
+  # webhook.
   - name: own-nodes.holdfast.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -744,12 +748,13 @@ webhooks:
     matchConditions:
       - name: names-no-node-set
         expression: "!object.?spec.?nodeSet.hasValue()"
-    # Otherwise the lock would stay on the cluster's Redis for good.
+    # A lock that was admitted without the webhook would stay on the cluster's Redis, because nodeSet is immutable.
     failurePolicy: Fail
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 10
-  # The file of such a lock has no nodeSet, so kubectl replace would remove it. The namespace may have lost its label since.
+  # Keeps the nodeSet that the webhook above has set. The lock's manifest lacks that field, so kubectl replace would remove
+  # it. This webhook selects by the lock's label, because the namespace may have lost its label meanwhile.
   - name: keep-nodes.holdfast.dev
     admissionReviewVersions: [v1]
     clientConfig:
@@ -764,7 +769,7 @@ webhooks:
         operations: [UPDATE]
         resources: [distributedlocks]
         scope: Namespaced
-    # It is enough that the old lock has the label.
+    # The selector also matches if only the old version of the lock has the label.
     objectSelector:
       matchLabels:
         holdfast.dev/nodes: own
@@ -1517,7 +1522,7 @@ spec:
     - name: has-no-controller
       expression: "!object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))"
   variables:
-    # The annotations that are missing in the template, after the change and before it.
+    # The annotations that are missing in the pod template, first for the new object and then for the old one.
     - name: misplaced
       expression: >-
         [dyn(object), dyn(oldObject)].map(it, it == null ? [] :
@@ -1548,7 +1553,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every pod. A pod with so many keys that CEL's cost limit is exceeded must still be
+  # admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -1593,7 +1599,7 @@ spec:
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
       expression: variables.label.lowerAscii() in variables.refusals
-    # The keys that are meant for Holdfast, on the pod first and then around it.
+    # The label and annotation keys that are meant for Holdfast: first those of the pod, then those of the enclosing objects.
     - name: keys
       expression: >-
         ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
@@ -1605,8 +1611,8 @@ spec:
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
         '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|requested|failed|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
-    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
-    # newer version, so it must not stop a pod after a rollback.
+    # `meant` is set if an unknown key looks like a misspelling, and the correct key does not already give the pod that
+    # setting. Any other unknown key may belong to a newer version, so it must not block a pod after a rollback.
     - name: unknown
       expression: >-
         variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
@@ -1628,7 +1634,7 @@ spec:
             : ''})
     - name: misspelled
       expression: variables.unknown.filter(it, it.meant != '')
-    # What an earlier injection has left in a pod that was copied.
+    # The containers that an earlier injection has left in a copied pod.
     - name: sidecars
       expression: >-
         variables.pod.spec.?initContainers.orValue([]).filter(c,
@@ -1649,7 +1655,8 @@ spec:
       expression: >-
         variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
           !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
-    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    # Why the pod must not be created; empty if it may. Only the first reason is reported, because one mistake often causes
+    # several.
     - name: mistake
       expression: >-
         variables.isCopy
@@ -1692,7 +1699,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every pod. A pod with so many keys that CEL's cost limit is exceeded must still be
+  # admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -1737,7 +1745,7 @@ spec:
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
       expression: variables.label.lowerAscii() in variables.refusals
-    # The keys that are meant for Holdfast, on the pod first and then around it.
+    # The label and annotation keys that are meant for Holdfast: first those of the pod, then those of the enclosing objects.
     - name: keys
       expression: >-
         ([dyn(variables.pod.?metadata.orValue({}))] + []).map(m,
@@ -1749,8 +1757,8 @@ spec:
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
         '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|requested|failed|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
-    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
-    # newer version, so it must not stop a pod after a rollback.
+    # `meant` is set if an unknown key looks like a misspelling, and the correct key does not already give the pod that
+    # setting. Any other unknown key may belong to a newer version, so it must not block a pod after a rollback.
     - name: unknown
       expression: >-
         variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
@@ -1772,7 +1780,7 @@ spec:
             : ''})
     - name: misspelled
       expression: variables.unknown.filter(it, it.meant != '')
-    # What an earlier injection has left in a pod that was copied.
+    # The containers that an earlier injection has left in a copied pod.
     - name: sidecars
       expression: >-
         variables.pod.spec.?initContainers.orValue([]).filter(c,
@@ -1793,7 +1801,8 @@ spec:
       expression: >-
         variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
           !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
-    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    # Why the pod must not be created; empty if it may. Only the first reason is reported, because one mistake often causes
+    # several.
     - name: mistake
       expression: >-
         variables.isCopy
@@ -1851,7 +1860,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The policy reads the keys of every pod. If a pod has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every pod. A pod with so many keys that CEL's cost limit is exceeded must still be
+  # admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -1901,7 +1911,7 @@ spec:
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
       expression: variables.label.lowerAscii() in variables.refusals
-    # The keys that are meant for Holdfast, on the pod first and then around it.
+    # The label and annotation keys that are meant for Holdfast: first those of the pod, then those of the enclosing objects.
     - name: keys
       expression: >-
         ([dyn(variables.pod.?metadata.orValue({}))] + [dyn(object).metadata, dyn(dyn(object).spec.?jobTemplate.?metadata.orValue({}))]).map(m,
@@ -1913,8 +1923,8 @@ spec:
         '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
         '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|requested|failed|nudge)[.]holdfast[.]dev/.+)$|' +
         '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
-    # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
-    # newer version, so it must not stop a pod after a rollback.
+    # `meant` is set if an unknown key looks like a misspelling, and the correct key does not already give the pod that
+    # setting. Any other unknown key may belong to a newer version, so it must not block a pod after a rollback.
     - name: unknown
       expression: >-
         variables.keys[0].filter(it, !(it.kind + ' ' + it.key).matches(variables.known)).map(it, {
@@ -1936,7 +1946,7 @@ spec:
             : ''})
     - name: misspelled
       expression: variables.unknown.filter(it, it.meant != '')
-    # What an earlier injection has left in a pod that was copied.
+    # The containers that an earlier injection has left in a copied pod.
     - name: sidecars
       expression: >-
         variables.pod.spec.?initContainers.orValue([]).filter(c,
@@ -1957,7 +1967,8 @@ spec:
       expression: >-
         variables.volumes.exists(v, v.name == 'holdfast-locks' && variables.locks.exists(lock,
           !v.projected.sources.exists(s, s.?secret.?name.orValue('') == 'holdfast-' + lock + '-lock')))
-    # Why the pod must not be created; empty if it may. The first reason counts, because one mistake often causes several.
+    # Why the pod must not be created; empty if it may. Only the first reason is reported, because one mistake often causes
+    # several.
     - name: mistake
       expression: >-
         variables.isCopy
@@ -1988,11 +1999,12 @@ spec:
       expression: "'holdfast.dev/node-set' in variables.labels && 'holdfast.dev/slot' in variables.labels"
     - name: ignored
       expression: variables.unknown.filter(it, it.meant == '').map(it, it.name)
-    # Kubernetes and Kustomize repeat the keys of a template around it, which does no harm.
+    # Keys that are on an enclosing object but not on the pod template. Keys on both are harmless: Kubernetes and Kustomize
+    # copy them.
     - name: misplaced
       expression: >-
         (variables.keys[1] + variables.keys[2]).filter(it, !(it in variables.keys[0])).map(it, string(it.kind + ' ' + it.key))
-    # The values of the wrong form. Only the webhook knows which amounts fit the namespace.
+    # Annotations with malformed values. Only the webhook can check whether resource quantities fit the namespace's limits.
     - name: malformed
       expression: >-
         variables.keys[0].filter(it, it.kind == 'annotation' && it.value.trim() != '' && (
@@ -2055,7 +2067,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every namespace. A namespace with so many keys that CEL's cost limit is exceeded must still
+  # be admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -2083,7 +2096,7 @@ spec:
     - name: unknown
       expression: >-
         variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
-    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    # Checks only the labels that this request writes. An existing mistake must not block other changes of the namespace.
     - name: misspelled
       expression: >-
         variables.unknown.filter(key,
@@ -2119,7 +2132,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The policy reads the keys of every namespace. If one has too many for CEL's cost limit, Holdfast must not stop it.
+  # The policy reads the keys of every namespace. A namespace with so many keys that CEL's cost limit is exceeded must still
+  # be admitted.
   failurePolicy: Ignore
   matchConstraints:
     matchPolicy: Equivalent
@@ -2147,7 +2161,7 @@ spec:
     - name: unknown
       expression: >-
         variables.labels.filter(key, key != 'holdfast.dev/nodes' || !(variables.labels[key] in ['own', 'cluster']))
-    # Only what this request writes. An older mistake must not stop other changes of the namespace.
+    # Checks only the labels that this request writes. An existing mistake must not block other changes of the namespace.
     - name: misspelled
       expression: >-
         variables.unknown.filter(key,
@@ -2202,9 +2216,10 @@ spec:
         operations: [UPDATE]
         resources: [pods/status]
         scope: Namespaced
-  # Applies to accounts with the role holdfast-sidecar, which have the otherwise unused right to report podconditions.
-  # Accounts that may also update pods/status got that right elsewhere, and are not limited. A selector by label would leave
-  # pods without the label open. The operator is excluded, because it patches the Redis pods in its own namespace.
+  # Applies to accounts with the role holdfast-sidecar, recognized by the otherwise unused permission to report
+  # podconditions. Accounts that may also update pods/status got that permission elsewhere, and are exempt. The policy has
+  # no label selector, because that would leave pods without the label unprotected. The operator is excluded, because it
+  # patches the Redis pods in its own namespace.
   matchConditions:
     - name: has-the-right-from-holdfast
       expression: >-
@@ -2255,7 +2270,7 @@ spec:
         variables.newConditions.all(c, !c.type.startsWith('holdfast.dev/') || c.type in variables.locks)
       message: a workload may set only the conditions of the locks in its pod's annotation holdfast.dev/locks
       reason: Forbidden
-    # Only what changes counts. Otherwise an older condition could keep a sidecar from giving up its lock.
+    # Checks only what the request changes. Otherwise an existing condition could keep a sidecar from giving up its lock.
     - expression: >-
         size(variables.newConditions) <= size(variables.oldConditions) ||
         size(variables.newConditions.filter(c, c.type.startsWith('holdfast.dev/'))) <= 64
@@ -2310,7 +2325,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # During an upgrade, a replica of an older version may answer the webhook. It admits the lock without a change.
+  # During an upgrade, a replica of an older version may serve the webhook, and admit the lock without setting nodeSet. This
+  # policy catches that.
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
@@ -2355,7 +2371,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # The operator creates a node set for a lock with this label. The right to write locks must not be enough for that.
+  # The operator creates a node set for a lock with this label. The permission to write locks must not be enough to create a
+  # node set.
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
@@ -2438,7 +2455,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: holdfast-VERSION
 spec:
-  # Without its nodes, a lock stops until all its pods are gone. That gives no second holder, so the policy may fail open.
+  # Without its Redis nodes, a lock is unavailable until all its pods are gone. That cannot cause a second holder, so the
+  # policy may fail open.
   failurePolicy: Ignore
   # The policy runs once for each lock that the webhook has bound to the set.
   paramKind:
@@ -2458,7 +2476,7 @@ spec:
     - name: is-the-set-own
       expression: oldObject.metadata.name == 'own'
   validations:
-    # A namespace that is being deleted takes its locks along.
+    # Allows the deletion if the whole namespace is being deleted, because its locks are deleted too.
     - expression: >-
         params.spec.?nodeSet.orValue('') != 'own' || params.?status.?candidates.orValue(0) == 0 ||
         has(namespaceObject.metadata.deletionTimestamp)
@@ -2492,7 +2510,8 @@ spec:
   matchConditions:
     - name: names-a-secret
       expression: has(object.spec.external) && has(object.spec.external.credentialsSecret)
-    # New addresses get the password too, and so does a new image of a node that the operator runs.
+    # Updates are checked too, because the password would be sent to new addresses, or given to a new image of a Redis node
+    # that the operator runs.
     - name: changes-it
       expression: >-
         oldObject == null || !has(oldObject.spec.external) || object.spec.external != oldObject.spec.external ||
@@ -2505,7 +2524,8 @@ spec:
         'the operator would log in to these Redis nodes with Secret ' + object.spec.external.credentialsSecret +
         ', which you may not read; you need the right to get that Secret'
       reason: Forbidden
-    # The operator opens such a node to other clusters, and the author chooses the annotations of its Service.
+    # The operator exposes a Redis node with `run` through a Service whose annotations the author chooses. So the author
+    # must be allowed to create Services.
     - expression: >-
         !has(object.spec.external.nodes) || object.spec.external.nodes.all(name, !object.spec.external.nodes[name].run) ||
         authorizer.group('').resource('services').namespace(request.namespace).check('create').allowed()
@@ -2531,7 +2551,8 @@ metadata:
 spec:
   failurePolicy: Ignore
   paramKind:
-    # The API server watches Secrets anyway. For another built-in kind, it would never watch again after an uninstall.
+    # The parameter is a Secret, because the API server always watches Secrets. With another built-in kind, the API server
+    # would stop its watch after an uninstall and never restart it.
     apiVersion: v1
     kind: Secret
   matchConstraints:
@@ -2559,7 +2580,8 @@ spec:
       expression: params.metadata.?annotations.orValue({})
     - name: fields
       expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
-    # Versions before 0.0.3 know neither pauses nor clusters. Their charts have no number of their own.
+    # Versions before 0.0.3 support neither pauses nor locks across clusters. Their charts have no version number of their
+    # own.
     - name: isOld
       expression: >-
         request.kind.kind == 'Deployment'
@@ -2624,7 +2646,7 @@ spec:
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # The operator hands only such a lock over in a rollout.
+    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
     - name: exposed
       expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
@@ -2720,7 +2742,7 @@ spec:
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # The operator hands only such a lock over in a rollout.
+    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
     - name: exposed
       expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
@@ -2803,7 +2825,7 @@ spec:
   variables:
     - name: pod
       expression: dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template
-    # The command lines of each container that names holdfast-run. A probe that is absent has an empty one.
+    # The command lines of each container that uses holdfast-run. An absent probe has an empty command line.
     - name: supervised
       expression: >-
         variables.pod.spec.containers.map(c, {
@@ -2853,7 +2875,7 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 spec:
-  # Without the definition of locks, the policy does nothing.
+  # Without the DistributedLock CRD, the policy does nothing.
   failurePolicy: Ignore
   paramKind:
     apiVersion: holdfast.dev/v1alpha1
