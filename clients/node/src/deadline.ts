@@ -11,7 +11,7 @@ export class Deadline {
   #expiryTimer: NodeJS.Timeout | undefined;
   #timerDueAt = Infinity;
   /** The total time by which the expiry timer has fired late since renewals became overdue. */
-  #accumulatedStallMs = 0;
+  #accumulatedProcessStallMs = 0;
 
   constructor(private readonly onExpiry: () => void) {}
 
@@ -44,19 +44,19 @@ export class Deadline {
     const left = this.workTimeLeftMs();
     const isOverdue = left <= this.maxValidityMs / 2;
     const delay = Math.max(0, isOverdue ? Math.min(left, this.maxValidityMs / 20) : left - this.maxValidityMs / 2);
-    this.#accumulatedStallMs = isOverdue ? this.#totalStallMs() : 0;
+    this.#accumulatedProcessStallMs = isOverdue ? this.#totalProcessStallMs() : 0;
     this.#timerDueAt = now() + delay;
     clearTimeout(this.#expiryTimer);
     this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), delay);
   }
 
   /** Returns how long this process has been stalled since renewals became overdue. */
-  #totalStallMs(): number {
-    return this.#accumulatedStallMs + Math.max(0, now() - this.#timerDueAt);
+  #totalProcessStallMs(): number {
+    return this.#accumulatedProcessStallMs + Math.max(0, now() - this.#timerDueAt);
   }
 
   expiryReason(): string {
-    const stallMs = this.#totalStallMs();
+    const stallMs = this.#totalProcessStallMs();
     if (stallMs <= this.maxValidityMs / 4) return "the sidecar or most Redis nodes did not respond in time, or maxHold is over";
     const advice = "move blocking calls off the event loop, or give the process more CPU";
     return `this process was blocked or paused for at least ${(stallMs / 1000).toFixed(1)} s, so it could not renew the lease; ${advice}`;

@@ -8,11 +8,11 @@ import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
 import type { KeyOptions } from "./types.js";
 
-const MAX_REQUEST_WAIT_MS = 300_000;
+const MAX_KEY_WAIT_PER_REQUEST_MS = 300_000;
 /**
  * Limits the retries after unusable grants, which had already expired when they arrived. A call fails after this many.
  */
-const MAX_EXPIRED_GRANTS = 3;
+const MAX_EXPIRED_GRANTS_PER_CALL = 3;
 const MAX_KEYS_PER_CALL = 16;
 const MAX_CONCURRENT_CALLS_PER_KEY = 4;
 const MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32;
@@ -20,7 +20,7 @@ const MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32;
  * With more calls in flight than this, each new call first sends a request that does not wait (a probe). This is also
  * the limit on concurrent probes.
  */
-const MAX_CALLS_IN_FLIGHT = 64;
+const MAX_CALLS_IN_FLIGHT_BEFORE_PROBING = 64;
 const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
 /**
  * Sends the process ID with each acquire request, so that the sidecar can drop this process's waiting requests if the
@@ -44,7 +44,7 @@ function keysHeldByCaller(): HeldKeys {
  * Whether the error is the sidecar's response that this call's keys are held. The signal's abort reason is excluded,
  * because it may be the `HeldError` of another call.
  */
-function isRefusal(error: unknown, { signal }: KeyOptions): boolean {
+function isKeyHeldRefusal(error: unknown, { signal }: KeyOptions): boolean {
   return error instanceof HeldError && error !== signal?.reason;
 }
 
@@ -96,7 +96,7 @@ export class KeyCall {
   async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
     for (; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
       const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
-        if (!isRefusal(error, options)) throw error;
+        if (!isKeyHeldRefusal(error, options)) throw error;
       });
       if (acquired) {
         // A response names a slot only if the lock has several holders.
@@ -150,12 +150,12 @@ export class KeyCall {
     this.#startedAt = now();
     this.#holdsOtherKey = outer.length > 0;
     this.#isNonWaitingRequest = false;
-    if (options.ifAvailable) return await this.#reserveAndSend(options);
+    if (options.ifAvailable) return await this.#reserveKeysAndSend(options);
     // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
     // that it caches, alive while any call for these keys is running.
     const finalQueue = this.#joinQueue("finalAttempt", JSON.stringify(this.#qualifiedKeyIds), MAX_CONCURRENT_CALLS_PER_KEY);
     try {
-      return (await this.#waitInQueues(options)) ?? (await this.#makeFinalAttempt(finalQueue, options));
+      return (await this.#waitInQueues(options)) ?? (await this.#makeFinalAttemptAfterQueueTimeout(finalQueue, options));
     } finally {
       this.#limiter.leave(finalQueue);
     }
@@ -181,13 +181,13 @@ export class KeyCall {
         withPermit.push(queue);
       }
       const [queue] = queues;
-      if (!watchesHolder || !queue) return await this.#reserveAndSend(options);
+      if (!watchesHolder || !queue) return await this.#reserveKeysAndSend(options);
       // A call with a zero wait has no deadline in the queue, so it reuses the outcome of the calls ahead of it. If one
       // was refused since this call began, the holder is alive. If one failed after this call's retry deadline, the
       // sidecar is unavailable.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
-      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwSharedError(queue.lastFailure);
-      return await this.#reserveAndSend(options, queue);
+      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwCopyOfEarlierCallsError(queue.lastFailure);
+      return await this.#reserveKeysAndSend(options, queue);
     } finally {
       withPermit.forEach((queue) => queue.releasePermit());
       queues.forEach((queue) => this.#limiter.leave(queue));
@@ -198,20 +198,20 @@ export class KeyCall {
    * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such call
    * has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
    */
-  async #makeFinalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
+  async #makeFinalAttemptAfterQueueTimeout(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
     if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
     try {
       const refusal = finalQueue.lastRefusal;
-      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwSharedError(refusal);
+      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwCopyOfEarlierCallsError(refusal);
       this.#isNonWaitingRequest = true;
-      return await this.#reserveAndSend(options, finalQueue);
+      return await this.#reserveKeysAndSend(options, finalQueue);
     } finally {
       finalQueue.releasePermit();
     }
   }
 
-  #throwSharedError({ error, response }: FailedOutcome): never {
+  #throwCopyOfEarlierCallsError({ error, response }: FailedOutcome): never {
     this.#lastResponse = response;
     throw error instanceof HeldError ? new HeldError(error.message) : new UnavailableError((error as Error).message);
   }
@@ -221,12 +221,12 @@ export class KeyCall {
   }
 
   /** Reserves the call's keys, and sends its requests. Records a refusal or a failure in `queue`, for later calls to share. */
-  async #reserveAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
+  async #reserveKeysAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
     let hasReservation = false;
     try {
       await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
       hasReservation = true;
-      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#sendWithProbe(options));
+      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#sendProbingFirstIfManyCallsInFlight(options));
     } catch (error) {
       if (hasReservation) this.#limiter.freeKeys(this.#keyCount);
       if (queue && !options.signal?.aborted) {
@@ -243,26 +243,26 @@ export class KeyCall {
    * only after a refusal. Probes are limited, so that renewals and releases never queue behind many acquisitions. Requests
    * that wait for a held key cost the sidecar almost nothing, and are not limited here.
    */
-  async #sendWithProbe(options: KeyOptions): Promise<Acquisition> {
+  async #sendProbingFirstIfManyCallsInFlight(options: KeyOptions): Promise<Acquisition> {
     try {
-      const needsProbe = ++this.#limiter.callsInFlight > MAX_CALLS_IN_FLIGHT && !this.#holdsOtherKey;
-      return (needsProbe ? await this.#sendProbe(options) : undefined) ?? (await this.#acquireWithRetries(options));
+      const needsProbe = ++this.#limiter.callsInFlight > MAX_CALLS_IN_FLIGHT_BEFORE_PROBING && !this.#holdsOtherKey;
+      return (needsProbe ? await this.#sendNonWaitingAcquireProbe(options) : undefined) ?? (await this.#acquireWithRetries(options));
     } finally {
       this.#limiter.callsInFlight--;
     }
   }
 
   /** Sends a non-waiting request. Returns undefined if it was refused and the call must send its waiting request. */
-  async #sendProbe(options: KeyOptions): Promise<Acquisition | undefined> {
+  async #sendNonWaitingAcquireProbe(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaitingRequest;
-    const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT);
+    const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT_BEFORE_PROBING);
     const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
     try {
       if (!hasPermit) throw overloadError(options.signal);
       this.#isNonWaitingRequest = true;
       return await this.#acquireWithRetries(options);
     } catch (error) {
-      if (isFinalAttempt || !isRefusal(error, options)) throw error;
+      if (isFinalAttempt || !isKeyHeldRefusal(error, options)) throw error;
       return undefined;
     } finally {
       this.#isNonWaitingRequest = isFinalAttempt;
@@ -283,7 +283,7 @@ export class KeyCall {
       try {
         return await this.#acquireWithRetries(options, { wait: "0ms" });
       } catch (error) {
-        if (!isRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
+        if (!isKeyHeldRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
         if (this.#lastResponse.holder) break;
         // A refusal that names no holder means that competing callers each got a minority of the Redis nodes. Retry, or
         // else all competing callers could give up on a free key.
@@ -308,7 +308,7 @@ export class KeyCall {
     let expiredGrants = 0;
     let isResponseMissing = false;
     while (!signal?.aborted) {
-      if (isResponseMissing) this.#lastResponse = await (waitFields ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : this.#recoverLease(signal));
+      if (isResponseMissing) this.#lastResponse = await (waitFields ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : this.#fetchLeaseAfterLostResponse(signal));
       else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
@@ -320,7 +320,7 @@ export class KeyCall {
         const term = new Term(this.#sidecar, this.#leaseName, response, response.sentAt, signal);
         if (term.mayWork()) return [term, response];
         await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
-        if (++expiredGrants === MAX_EXPIRED_GRANTS) {
+        if (++expiredGrants === MAX_EXPIRED_GRANTS_PER_CALL) {
           throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
         }
       } else if (response.status === 409) {
@@ -336,7 +336,7 @@ export class KeyCall {
   }
 
   #sendNewRequest(waitMs: number, signal?: AbortSignal, waitFields?: object): Promise<Response> {
-    const left = this.#isNonWaitingRequest ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_REQUEST_WAIT_MS));
+    const left = this.#isNonWaitingRequest ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_KEY_WAIT_PER_REQUEST_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#multiKeyNames;
     const watchesHolder = waitMs === 0 && !keys && !this.#isNonWaitingRequest;
@@ -354,7 +354,7 @@ export class KeyCall {
    * wait. If the sidecar rejects that as a duplicate, this repeats the original request, to which the sidecar then
    * responds at once.
    */
-  async #recoverLease(signal?: AbortSignal): Promise<Response> {
+  async #fetchLeaseAfterLostResponse(signal?: AbortSignal): Promise<Response> {
     const response = await this.#sendWithLivenessChecks({ keys: this.#multiKeyNames, requestId: this.#requestId }, 0, signal);
     return isDuplicateRequest(response) ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : response;
   }

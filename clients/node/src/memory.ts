@@ -12,7 +12,7 @@ const LEASE_MS = 10_000;
  */
 const MAX_ACQUIRE_WAIT_MS = 3000;
 /** How long after its last poll a worker is dropped, by lock mode. */
-const WORKER_TIMEOUT_MS = { Leader: 1000, Shards: LEASE_MS };
+const WORKER_INACTIVITY_TIMEOUT_MS_BY_MODE = { Leader: 1000, Shards: LEASE_MS };
 const MAX_KEYS_PER_REQUEST = 16;
 const pollAfterMs = 20;
 const GONE_RESPONSE: Response = [410, { detail: "the test has taken the lease away, or it has ended" }];
@@ -194,7 +194,7 @@ export class LockStore {
     if (!worker && !this.#locksByName.has(name)) return [404, { detail: `${name} has no shards; call declareShards("${name}", 16) first` }];
     const { mode, slotKeys, holders, lastPollTimeByWorker } = this.#getOrCreateLock(name, "Leader");
     if (mode === "Mutex" || !worker) return [200, { mode }];
-    for (const [id, at] of lastPollTimeByWorker) if (now() - at > WORKER_TIMEOUT_MS[mode]) lastPollTimeByWorker.delete(id);
+    for (const [id, at] of lastPollTimeByWorker) if (now() - at > WORKER_INACTIVITY_TIMEOUT_MS_BY_MODE[mode]) lastPollTimeByWorker.delete(id);
     if (wantsMore) lastPollTimeByWorker.set(worker, now());
     const order = [...lastPollTimeByWorker.keys()];
     const grants = slotKeys.flatMap((part, shard) => {

@@ -8,20 +8,20 @@ import { type Response, RETRY_DELAY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
 /** The sidecar's limit on the keys that a pod holds or requests at once. */
-const MAX_POD_KEYS = 1000;
-/** The part of `MAX_POD_KEYS` that is kept for calls with `ifAvailable` and for callers that hold another key. */
-const RESERVED_POD_KEYS = 100;
+const MAX_HELD_OR_REQUESTED_KEYS_PER_POD = 1000;
+/** The part of `MAX_HELD_OR_REQUESTED_KEYS_PER_POD` that is kept for calls with `ifAvailable` and for callers that hold another key. */
+const KEYS_RESERVED_FOR_PRIORITY_CALLS = 100;
 /** The total number of extra permits that busy key queues can borrow, to send more calls at once. */
 const MAX_SHARED_PERMITS = 256;
 /**
  * How many of the shared permits only multi-key calls may take. With more permits in a queue, a multi-key call is less
  * often stuck behind a call that waits for an unrelated key.
  */
-const MULTI_KEY_ONLY_PERMITS = 64;
+const SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64;
 /** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
 const MAX_PENDING_CANCELLATIONS = 4;
 /** A longer wait is split into several sleeps, because `setTimeout` fires at once if its delay overflows. */
-const MAX_SLEEP_MS = 3_600_000;
+const MAX_SINGLE_TIMER_DELAY_MS = 3_600_000;
 
 /** The refusal or failure of a call, which later calls in its queue may share. */
 export interface FailedOutcome {
@@ -35,7 +35,7 @@ export interface FailedOutcome {
  * timeout or an abort.
  */
 async function waitUntilDequeued(waiters: Set<Sleeper> | Map<Sleeper, number>, sleeper: Sleeper, deadline: number, signal?: AbortSignal): Promise<boolean> {
-  while (waiters.has(sleeper) && now() < deadline && !signal?.aborted) await sleeper.sleep(Math.min(deadline - now(), MAX_SLEEP_MS), signal);
+  while (waiters.has(sleeper) && now() < deadline && !signal?.aborted) await sleeper.sleep(Math.min(deadline - now(), MAX_SINGLE_TIMER_DELAY_MS), signal);
   return !waiters.delete(sleeper);
 }
 
@@ -81,11 +81,11 @@ export class CallLimiter {
   readonly #priorityWaiters = new Map<Sleeper, number>();
   readonly #regularWaiters = new Map<Sleeper, number>();
   /** How many keys are held, or requested from the sidecar. */
-  #admittedKeys = 0;
+  #heldOrRequestedKeyCount = 0;
   /**
    * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in `reserveKeys`.
    */
-  #admittedOrWaitingKeys = 0;
+  #heldRequestedOrWaitingKeyCount = 0;
   #pendingCancellationCount = 0;
   #sharedPermitsInUse = 0;
 
@@ -102,7 +102,8 @@ export class CallLimiter {
   join(id: string, initialPermits: number, maxPermits: number, isMultiKey: boolean): KeyQueue {
     let queue = this.#queuesById.get(id);
     if (!queue) this.#queuesById.set(id, (queue = new KeyQueue(id, initialPermits)));
-    if (initialPermits + queue.borrowedSharedPermits < Math.min(++queue.callCount, maxPermits) && this.#sharedPermitsInUse < MAX_SHARED_PERMITS - (isMultiKey ? 0 : MULTI_KEY_ONLY_PERMITS)) {
+    if (initialPermits + queue.borrowedSharedPermits < Math.min(++queue.callCount, maxPermits) &&
+      this.#sharedPermitsInUse < MAX_SHARED_PERMITS - (isMultiKey ? 0 : SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)) {
       this.#sharedPermitsInUse++;
       queue.borrowedSharedPermits++;
       queue.releasePermit();
@@ -121,18 +122,19 @@ export class CallLimiter {
    * are set aside for such calls. Call `freeKeys` afterwards, unless this rejects.
    */
   async reserveKeys(keys: number, hasPriority: boolean, deadline: number, signal?: AbortSignal): Promise<void> {
-    this.#admittedOrWaitingKeys += keys;
-    if (!hasPriority && this.#admittedKeys + keys > MAX_POD_KEYS - RESERVED_POD_KEYS && this.#admittedOrWaitingKeys <= MAX_POD_KEYS) {
+    this.#heldRequestedOrWaitingKeyCount += keys;
+    if (!hasPriority && this.#heldOrRequestedKeyCount + keys > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS &&
+      this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD) {
       // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly, and the
       // keys of all calls must then still fit into the pod's limit.
       await new Sleeper().sleep(RETRY_DELAY_MS, signal);
-      hasPriority = this.#admittedOrWaitingKeys <= MAX_POD_KEYS;
+      hasPriority = this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }
     const sleeper = new Sleeper();
     const waiters = (hasPriority ? this.#priorityWaiters : this.#regularWaiters).set(sleeper, keys);
     this.#admitWaiters();
     if (await waitUntilDequeued(waiters, sleeper, deadline, signal)) return;
-    this.#admittedOrWaitingKeys -= keys;
+    this.#heldRequestedOrWaitingKeyCount -= keys;
     this.#admitWaiters();
     throw overloadError(signal);
   }
@@ -143,16 +145,16 @@ export class CallLimiter {
    */
   async trackCancellation(keys: number, cancelRequest: () => Promise<void>): Promise<void> {
     this.#pendingCancellationCount++;
-    this.#admittedKeys += keys;
-    this.#admittedOrWaitingKeys += keys;
+    this.#heldOrRequestedKeyCount += keys;
+    this.#heldRequestedOrWaitingKeyCount += keys;
     await cancelRequest();
     this.#pendingCancellationCount--;
     this.freeKeys(keys);
   }
 
   freeKeys(keys: number): void {
-    this.#admittedKeys -= keys;
-    this.#admittedOrWaitingKeys -= keys;
+    this.#heldOrRequestedKeyCount -= keys;
+    this.#heldRequestedOrWaitingKeyCount -= keys;
     this.#admitWaiters();
   }
 
@@ -161,11 +163,13 @@ export class CallLimiter {
    * retry about a thousand times a second at most.
    */
   retryDelayMs(): number {
-    return Math.max(RETRY_DELAY_MS, this.#admittedKeys) * (0.5 + Math.random());
+    return Math.max(RETRY_DELAY_MS, this.#heldOrRequestedKeyCount) * (0.5 + Math.random());
   }
 
   #admitWaiters(): void {
-    if (this.#admitInOrder(this.#priorityWaiters, MAX_POD_KEYS) && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS) this.#admitInOrder(this.#regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
+    if (this.#admitInOrder(this.#priorityWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD) && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS) {
+      this.#admitInOrder(this.#regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS);
+    }
   }
 
   /**
@@ -173,8 +177,8 @@ export class CallLimiter {
    */
   #admitInOrder(waiters: Map<Sleeper, number>, limit: number): boolean {
     for (const [sleeper, keys] of waiters) {
-      if (this.#admittedKeys + keys > limit) return false;
-      this.#admittedKeys += keys;
+      if (this.#heldOrRequestedKeyCount + keys > limit) return false;
+      this.#heldOrRequestedKeyCount += keys;
       waiters.delete(sleeper);
       sleeper.wake();
     }
@@ -184,5 +188,5 @@ export class CallLimiter {
 
 export function overloadError(signal?: AbortSignal): unknown {
   if (signal?.aborted) return signal.reason;
-  return new UnavailableError(`the call has timed out behind other calls of this process; a pod holds or awaits at most ${MAX_POD_KEYS} keys at once`);
+  return new UnavailableError(`the call has timed out behind other calls of this process; a pod holds or awaits at most ${MAX_HELD_OR_REQUESTED_KEYS_PER_POD} keys at once`);
 }

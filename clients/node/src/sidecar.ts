@@ -19,7 +19,7 @@ const openEventStreams = new Set<ClientRequest>();
  * sidecar would count a planned restart of the process as a crash. An `exit` listener cannot do more than this
  * synchronous write.
  */
-function announceExit(code: number): void {
+function notifySidecarOfCleanExit(code: number): void {
   if (code === 0) for (const stream of openEventStreams) stream.socket?.write("\r\n");
 }
 
@@ -165,7 +165,7 @@ export class Sidecar {
         for (const line of lines) if (line.startsWith("data:")) onEvent(line);
       };
       const connection = this.#startRequest(events, signal);
-      if (openEventStreams.add(connection).size === 1) process.on("exit", announceExit);
+      if (openEventStreams.add(connection).size === 1) process.on("exit", notifySidecarOfCleanExit);
       await new Promise((resolve) => {
         connection
           .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", () => onEvent("")))
@@ -173,7 +173,7 @@ export class Sidecar {
           .on("close", resolve);
       });
       openEventStreams.delete(connection);
-      if (openEventStreams.size === 0) process.off("exit", announceExit);
+      if (openEventStreams.size === 0) process.off("exit", notifySidecarOfCleanExit);
     }
   }
 }

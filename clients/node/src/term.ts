@@ -14,7 +14,7 @@ export const POLLS_PER_LEASE = 10;
  * How long work may keep running after its validity has expired before a warning is logged. Without this delay, work
  * that resumes after a process pause would cause the warning before it could notice the abort.
  */
-const OVERRUN_GRACE_PERIOD_MS = 1000;
+const WORK_OUTLIVES_LEASE_WARNING_DELAY_MS = 1000;
 const HANDING_OVER_REASON = "this pod is handing over";
 
 const RELEASED_ERROR = new LeaseLostError("the lease was released, because its work has ended");
@@ -30,7 +30,7 @@ export class Term {
   readonly #callerSignal: AbortSignal | undefined;
   readonly #workAbortController = newAbortController();
   readonly #deadline = new Deadline(() => this.checkLoss());
-  #overrunWarningTimer: NodeJS.Timeout | undefined;
+  #workOutlivesLeaseWarningTimer: NodeJS.Timeout | undefined;
   #lossError: LeaseLostError | undefined;
   #isReleased = false;
 
@@ -45,7 +45,7 @@ export class Term {
     this.token = grant.fencingToken ?? 0;
     this.#sidecar = sidecar;
     this.#callerSignal = callerSignal;
-    this.#extend(grant, sentAt);
+    this.#applyGrant(grant, sentAt);
     if (callerSignal?.aborted) this.#onCallerAbort();
     callerSignal?.addEventListener("abort", this.#onCallerAbort);
   }
@@ -66,7 +66,7 @@ export class Term {
   #markLost(reason: string): void {
     if (this.#lossError) return;
     this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
-    this.#scheduleOverrunWarning(this.#lossError);
+    this.#scheduleWorkOutlivesLeaseWarning(this.#lossError);
     this.#workAbortController.abort(this.#lossError);
   }
 
@@ -74,12 +74,14 @@ export class Term {
    * Logs a warning if the term is still not released shortly after its validity has expired. The timer reschedules
    * itself, because a hand-over keeps extending the validity while the work stops.
    */
-  #scheduleOverrunWarning(lost: LeaseLostError): void {
+  #scheduleWorkOutlivesLeaseWarning(lost: LeaseLostError): void {
     const advice = "pass the lease's signal to each step, or stop the work when it aborts";
     const warn = (): void =>
       console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
     const leftMs = this.validForMs();
-    this.#overrunWarningTimer = leftMs > 0 ? setTimeout(() => this.#scheduleOverrunWarning(lost), leftMs) : setTimeout(warn, OVERRUN_GRACE_PERIOD_MS);
+    this.#workOutlivesLeaseWarningTimer = leftMs > 0
+      ? setTimeout(() => this.#scheduleWorkOutlivesLeaseWarning(lost), leftMs)
+      : setTimeout(warn, WORK_OUTLIVES_LEASE_WARNING_DELAY_MS);
   }
 
   /**
@@ -105,12 +107,12 @@ export class Term {
       this.#deadline.end();
       this.#markLost(grant.detail ?? "this pod no longer holds the lock");
     } else if (!this.#isReleased) {
-      this.#extend(grant, sentAt);
+      this.#applyGrant(grant, sentAt);
     }
   }
 
   /** Extends the deadline by a grant. If the grant announces a hand-over, also tells the work to stop. */
-  #extend({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
+  #applyGrant({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
     this.#deadline.extend(sentAt + waitedMs, validForMs);
     if (handingOver) this.#markLost(HANDING_OVER_REASON);
   }
@@ -182,7 +184,7 @@ export class Term {
     this.#deadline.end();
     this.#lossError ??= RELEASED_ERROR;
     this.#workAbortController.abort(this.#lossError);
-    clearTimeout(this.#overrunWarningTimer);
+    clearTimeout(this.#workOutlivesLeaseWarningTimer);
     this.#callerSignal?.removeEventListener("abort", this.#onCallerAbort);
     this.sleeper.wake();
     for (; left > 0; left = until - now()) {

@@ -7,7 +7,7 @@ import { Sleeper } from "./sleeper.js";
 import type { Term } from "./term.js";
 
 /** The process-wide state for one lock of mode Leader or Shards. */
-interface LocalLockState {
+interface ProcessWideLockState {
   /** The most recent fencing token of each shard. A leader uses the key 0. */
   readonly lastTokenByShard: Map<number, number>;
   readonly loggedWarnings: Set<string>;
@@ -20,7 +20,7 @@ export class Worker {
    * The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish
    * two workers in the same pod.
    */
-  static readonly #localLockStates = new Map<string, LocalLockState>();
+  static readonly #localLockStates = new Map<string, ProcessWideLockState>();
 
   /** Times the delay between polls. Each event from the sidecar wakes it, so that the worker polls immediately. */
   readonly sleeper = new Sleeper();
@@ -35,7 +35,7 @@ export class Worker {
   private constructor(
     readonly sidecar: Sidecar,
     readonly lock: string,
-    private readonly lockState: LocalLockState,
+    private readonly lockState: ProcessWideLockState,
   ) {}
 
   /**
