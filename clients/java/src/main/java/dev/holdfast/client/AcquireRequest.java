@@ -44,7 +44,7 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
      * one. Closing the connection is not enough, because the HTTP client may already have read the grant and dropped
      * it.
      */
-    CompletableFuture<Void> cancelRequest(Consumer<Held> release) {
+    CompletableFuture<Void> cancelInSidecarAndReleaseLease(Consumer<Held> release) {
         if (!hasLastAttemptFailed()) {
             return CompletableFuture.completedFuture(null);
         }

@@ -110,7 +110,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.normalize(key));
+        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
         return runIfAcquired(acquire(lock, key, wait), work);
     }
 
@@ -121,7 +121,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.normalize(key));
+        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
         return runIfAcquired(tryAcquire(lock, key), work);
     }
 
@@ -134,7 +134,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Duration timeout, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.normalize(key));
+        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
         return runIfAcquired(tryAcquire(lock, key, timeout), work);
     }
 
@@ -165,7 +165,7 @@ public final class Holdfast implements AutoCloseable {
     public <E extends Exception> boolean withKeys(String lock, Collection<String> keys, Duration wait, KeysWork<E> work)
             throws E, InterruptedException {
         List<String> normalized =
-                keys.stream().map(KeyNames::normalize).distinct().toList();
+                keys.stream().map(KeyNames::hashIfTooLong).distinct().toList();
         normalized.forEach(key -> rejectReentrantCall(lock, key));
         Optional<Lease> acquired = new KeyCall(
                         this,
@@ -182,7 +182,7 @@ public final class Holdfast implements AutoCloseable {
             Map<String, Lease> leases = new LinkedHashMap<>();
             keys.forEach(key -> leases.put(
                     key,
-                    all.newSingleKeyLease(KeyNames.normalize(key), KeyNames.fenceName(lock, KeyNames.normalize(key)))));
+                    all.newSingleKeyLease(KeyNames.hashIfTooLong(key), KeyNames.fenceName(lock, KeyNames.hashIfTooLong(key)))));
             all.run(held -> work.run(leases));
         }
         return true;
@@ -228,7 +228,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     private KeyCall newKeyCall(String lock, String key) {
-        String normalized = KeyNames.normalize(key);
+        String normalized = KeyNames.hashIfTooLong(key);
         return new KeyCall(
                 this,
                 sidecar,
@@ -263,7 +263,7 @@ public final class Holdfast implements AutoCloseable {
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
             throws E, InterruptedException {
         validateKeepFor(keepFor);
-        rejectReentrantCall(lock, KeyNames.normalize(key));
+        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
         while (true) {
             QueuedCall.Result result = newKeyCall(lock, key).attemptOnceUnlessHolderRenews();
             Optional<Lease> acquired = result.lease();

@@ -55,7 +55,7 @@ final class HttpSidecar implements Sidecar {
     private final URI address;
 
     private final SharedHttpClient client;
-    private final AtomicBoolean hasWarnedOfOldSidecar;
+    private final AtomicBoolean hasWarnedThatSidecarIgnoresWorkerIds;
 
     /**
      * The instance that belongs to no worker, from which {@link #forWorker} derives the others. In that instance, this
@@ -88,7 +88,7 @@ final class HttpSidecar implements Sidecar {
         }
         this.address = address;
         this.client = new SharedHttpClient();
-        this.hasWarnedOfOldSidecar = new AtomicBoolean();
+        this.hasWarnedThatSidecarIgnoresWorkerIds = new AtomicBoolean();
         this.rootSidecar = this;
         this.worker = null;
     }
@@ -96,7 +96,7 @@ final class HttpSidecar implements Sidecar {
     private HttpSidecar(HttpSidecar rootSidecar, WorkerState worker) {
         this.address = rootSidecar.address;
         this.client = rootSidecar.client;
-        this.hasWarnedOfOldSidecar = rootSidecar.hasWarnedOfOldSidecar;
+        this.hasWarnedThatSidecarIgnoresWorkerIds = rootSidecar.hasWarnedThatSidecarIgnoresWorkerIds;
         this.rootSidecar = rootSidecar;
         this.worker = worker;
     }
@@ -153,7 +153,7 @@ final class HttpSidecar implements Sidecar {
                 lock,
                 newPostRequest(
                         lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire",
-                        "{" + waitFieldsJson(waitOptions) + "}"),
+                        "{" + waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
     }
 
@@ -163,11 +163,11 @@ final class HttpSidecar implements Sidecar {
         return acquire(
                 lock,
                 newPostRequest(
-                        lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitFieldsJson(waitOptions) + "}"),
+                        lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
     }
 
-    private static String waitFieldsJson(WaitOptions waitOptions) {
+    private static String waitOptionsAsJsonFields(WaitOptions waitOptions) {
         return (waitOptions.hasWaitForCondition()
                         ? "\"waitFor\":\"" + waitOptions.waitFor() + '"'
                         : "\"wait\":\"" + waitOptions.maxWait().toMillis() + "ms\"")
@@ -183,7 +183,7 @@ final class HttpSidecar implements Sidecar {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
             case 400 ->
-                waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
+                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_HOLDER_IS_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
@@ -203,7 +203,7 @@ final class HttpSidecar implements Sidecar {
     public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
         Campaign own = campaign;
         if (own == null || !own.pollBatcher.isBatching()) {
-            return pollUnbatched(lock, timeout);
+            return pollLeadershipUnbatched(lock, timeout);
         }
         // The futures are linked by hand, because a dependent stage would wrap failures and not propagate a
         // cancellation.
@@ -216,7 +216,7 @@ final class HttpSidecar implements Sidecar {
             } else if (body.isPresent()) {
                 result.complete(parseLeadership(lock, body.get()));
             } else {
-                forwardCompletion(pollUnbatched(lock, timeout), result);
+                forwardCompletion(pollLeadershipUnbatched(lock, timeout), result);
             }
         });
         return result;
@@ -233,7 +233,7 @@ final class HttpSidecar implements Sidecar {
         });
     }
 
-    private CompletableFuture<Response> pollUnbatched(String lock, Duration timeout) {
+    private CompletableFuture<Response> pollLeadershipUnbatched(String lock, Duration timeout) {
         Optional.ofNullable(campaign).ifPresent(own -> own.workerEventStream.start());
         String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
         return sendAsync(
@@ -245,7 +245,7 @@ final class HttpSidecar implements Sidecar {
         if (body.text("mode").equals("Shards")) {
             throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
         }
-        updateWorkerFromPoll(lock, body);
+        updateWorkerTimingsFromPoll(lock, body);
         return body.number("fencingToken") > 0 ? parseHeld(body) : new NotHeld("this pod no longer leads", false);
     }
 
@@ -295,7 +295,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
-    public Runnable startCampaign(String lock, Runnable onChange) {
+    public Runnable subscribeAsLeaderCandidate(String lock, Runnable onChange) {
         WorkerState own = Objects.requireNonNull(worker);
         PollBatcher joined = rootSidecar.joinPollBatcher(lock, own);
         SidecarEventStream workerEventStream =
@@ -349,7 +349,7 @@ final class HttpSidecar implements Sidecar {
                 (status, body) -> {
                     String mode = body.text("mode");
                     if (status == 200 && mode.equals("Shards")) {
-                        updateWorkerFromPoll(lock, body);
+                        updateWorkerTimingsFromPoll(lock, body);
                         return parseShardAssignment(body);
                     }
                     // The lock is not of mode Shards. A lock without shards rejects the query parameter "more" with
@@ -410,13 +410,13 @@ final class HttpSidecar implements Sidecar {
         return request;
     }
 
-    private void updateWorkerFromPoll(String lock, Value response) {
+    private void updateWorkerTimingsFromPoll(String lock, Value response) {
         if (worker != null) {
             worker.setPollInterval(Duration.ofMillis(response.number("pollAfterMs")));
-            worker.setLockSettings(
+            worker.setLeaseDurationAndHandOverTimeout(
                     Duration.ofMillis(response.number("leaseDurationMs")),
                     Duration.ofMillis(response.number("handOverTimeoutMs")));
-            if (worker.sidecarIgnoresWorkerIds() && !hasWarnedOfOldSidecar.getAndSet(true)) {
+            if (worker.sidecarIgnoresWorkerIds() && !hasWarnedThatSidecarIgnoresWorkerIds.getAndSet(true)) {
                 LOG.log(
                         Level.WARNING,
                         "{0}: the sidecar is too old to tell processes apart, so run this work in only one process of"

@@ -32,7 +32,7 @@ final class InMemoryLock {
     private long lastFencingToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
     // These three deadlines are readings of System.nanoTime.
-    private long keepForEndsAtNanos = System.nanoTime();
+    private long keptAfterReleaseUntilNanos = System.nanoTime();
     private long expiresAtNanos;
     private long handOverDeadlineNanos;
 
@@ -51,7 +51,7 @@ final class InMemoryLock {
         NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
         // Imitate a real sidecar: it refuses a call with a zero wait only when the holder next renews, which takes up
         // to a third of the lease.
-        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_VANISHED) && !isKeptAfterRelease()
+        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isKeptAfterRelease()
                 ? LEASE_DURATION.dividedBy(3)
                 : waitOptions.maxWait();
         if (maxWait.isZero()) {
@@ -92,7 +92,7 @@ final class InMemoryLock {
     }
 
     private boolean isKeptAfterRelease() {
-        return keepForEndsAtNanos - System.nanoTime() > 0;
+        return keptAfterReleaseUntilNanos - System.nanoTime() > 0;
     }
 
     private @Nullable Held currentGrantMatching(Held grant) {
@@ -124,7 +124,7 @@ final class InMemoryLock {
         }
         currentGrant = null;
         if (!keepFor.isZero()) {
-            keepForEndsAtNanos = System.nanoTime() + keepFor.toNanos();
+            keptAfterReleaseUntilNanos = System.nanoTime() + keepFor.toNanos();
             schedule(keepFor.toNanos(), this::grantToNextWaiter);
             waiters.stream()
                     .filter(waiter -> waiter.options().hasWaitForCondition())

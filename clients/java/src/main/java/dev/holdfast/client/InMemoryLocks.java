@@ -165,7 +165,7 @@ public final class InMemoryLocks {
         }
 
         @Override
-        public boolean delaysHandOverForWork(WorkerState worker) {
+        public boolean delaysHandOverWhileWorkerPolls(WorkerState worker) {
             return true;
         }
 

@@ -20,7 +20,7 @@ final class InMemoryShards {
     private final Map<Integer, Owner> ownersByShard = new TreeMap<>();
 
     /** The pods that have joined this lock, each with a listener that runs when the shard assignment changes. */
-    private final Map<Sidecar, Runnable> listenersByPod = new LinkedHashMap<>();
+    private final Map<Sidecar, Runnable> assignmentListenersByPod = new LinkedHashMap<>();
 
     /** The pods that accept no further shards. */
     private final Set<Sidecar> podsAtCapacity = new HashSet<>();
@@ -53,12 +53,12 @@ final class InMemoryShards {
     }
 
     synchronized void join(Sidecar pod, Runnable onChange) {
-        listenersByPod.put(pod, onChange);
+        assignmentListenersByPod.put(pod, onChange);
         rebalance();
     }
 
     synchronized ShardAssignment leave(Sidecar pod) {
-        listenersByPod.remove(pod);
+        assignmentListenersByPod.remove(pod);
         ownersByShard.replaceAll((shard, owner) -> owner.pod().equals(pod) ? owner.asHandingOver() : owner);
         return assignmentOf(pod);
     }
@@ -83,7 +83,7 @@ final class InMemoryShards {
     private void rebalance() {
         Comparator<Sidecar> byLoad =
                 Comparator.comparingInt(pod -> shardsNotBeingHandedOverBy(pod).size());
-        List<Sidecar> acceptingPods = listenersByPod.keySet().stream()
+        List<Sidecar> acceptingPods = assignmentListenersByPod.keySet().stream()
                 .filter(pod -> !podsAtCapacity.contains(pod))
                 .toList();
         if (!acceptingPods.isEmpty()) {
@@ -95,7 +95,7 @@ final class InMemoryShards {
                 }
             }
             List<Integer> most = shardsNotBeingHandedOverBy(
-                    listenersByPod.keySet().stream().max(byLoad).orElseThrow());
+                    assignmentListenersByPod.keySet().stream().max(byLoad).orElseThrow());
             List<Integer> fewest = shardsNotBeingHandedOverBy(
                     acceptingPods.stream().min(byLoad).orElseThrow());
             if (most.size() - fewest.size() > 1
@@ -103,7 +103,7 @@ final class InMemoryShards {
                 ownersByShard.computeIfPresent(most.get(most.size() - 1), (shard, owner) -> owner.asHandingOver());
             }
         }
-        listenersByPod.values().forEach(Runnable::run);
+        assignmentListenersByPod.values().forEach(Runnable::run);
     }
 
     private List<Integer> shardsNotBeingHandedOverBy(Sidecar pod) {

@@ -25,14 +25,14 @@ import java.util.function.Function;
  */
 final class KeyCall {
 
-    private static final Duration MAX_REQUEST_WAIT = Duration.ofMinutes(5);
+    private static final Duration MAX_KEY_WAIT_PER_REQUEST = Duration.ofMinutes(5);
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
 
     /** How often a call with a timeout pings the sidecar while a response is outstanding. */
-    private static final Duration TIMED_CALL_PING_INTERVAL = Duration.ofMillis(500);
+    private static final Duration PING_INTERVAL_FOR_CALL_WITH_TIMEOUT = Duration.ofMillis(500);
 
     /** How long a call with a timeout waits for the response to a ping. */
-    private static final Duration TIMED_CALL_PING_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT = Duration.ofSeconds(2);
 
     private static final Duration EXPIRED_GRANT_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -40,7 +40,7 @@ final class KeyCall {
      * Limits the retries after unusable grants, which had already expired or were being handed over when they arrived.
      * Once its wait is over, a call fails after this many.
      */
-    private static final int MAX_EXPIRED_GRANTS = 3;
+    private static final int MAX_UNUSABLE_GRANTS_PER_CALL = 3;
 
     /**
      * A synthetic response for a call whose own timeout has passed. It does not prove that the key is held, so other
@@ -210,7 +210,7 @@ final class KeyCall {
             }
             // The key was granted, but its lease was unusable. Throw instead of returning empty, because the caller
             // would take that to mean that another process is doing the work.
-            if (isWaitOver && ++expiredGrants == MAX_EXPIRED_GRANTS) {
+            if (isWaitOver && ++expiredGrants == MAX_UNUSABLE_GRANTS_PER_CALL) {
                 throw new HoldfastException(
                         "each lease of " + leaseName + " was over when the sidecar's answer came; raise"
                                 + " leaseDuration, or give the pod more CPU",
@@ -264,7 +264,7 @@ final class KeyCall {
         } catch (InterruptedException e) {
             PodKeyLimiter.KeyReservation reservation =
                     holdfast.podKeyLimiter.trackCancellation(QueuedCall.cappedKeyCount(keys));
-            request.cancelRequest(this::release).whenComplete((none, failure) -> reservation.free());
+            request.cancelInSidecarAndReleaseLease(this::release).whenComplete((none, failure) -> reservation.free());
             throw e;
         }
     }
@@ -284,22 +284,22 @@ final class KeyCall {
      */
     private Response awaitWithLivenessChecks(CompletableFuture<Response> call)
             throws InterruptedException, ExecutionException {
-        Duration period = hasHardTimeout ? TIMED_CALL_PING_INTERVAL : PING_TIMEOUT;
+        Duration period = hasHardTimeout ? PING_INTERVAL_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT;
         // With a timeout, the first ping is sent early enough to time out when the wait ends.
         Duration timeWithoutPings =
-                hasHardTimeout ? waitTimeOfNextRequest().minus(TIMED_CALL_PING_TIMEOUT) : waitTimeOfNextRequest();
+                hasHardTimeout ? waitTimeOfNextRequest().minus(PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT) : waitTimeOfNextRequest();
         for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period);
                 !awaitCompletion(call, time);
                 time = period) {
             CompletableFuture<?> any =
                     CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
-            if (!awaitCompletion(any, hasHardTimeout ? TIMED_CALL_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
+            if (!awaitCompletion(any, hasHardTimeout ? PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
                 throw new ExecutionException(new IOException("the sidecar does not respond; see its log"));
             }
             if (hasHardTimeout
                     && maxWait.compareTo(Duration.ZERO) > 0
                     && remainingWait().isZero()
-                    && !awaitCompletion(call, TIMED_CALL_PING_INTERVAL.multipliedBy(2))) {
+                    && !awaitCompletion(call, PING_INTERVAL_FOR_CALL_WITH_TIMEOUT.multipliedBy(2))) {
                 // Leave the request running, and release its lease if one comes. After a cancellation, the next request
                 // would wait for the whole lockDelay again.
                 call.thenAccept(late -> {
@@ -335,6 +335,6 @@ final class KeyCall {
     /** Returns the remaining wait, capped at the longest wait that the sidecar accepts in one request. */
     private Duration waitTimeOfNextRequest() {
         Duration rest = remainingWait();
-        return rest.compareTo(MAX_REQUEST_WAIT) < 0 ? rest : MAX_REQUEST_WAIT;
+        return rest.compareTo(MAX_KEY_WAIT_PER_REQUEST) < 0 ? rest : MAX_KEY_WAIT_PER_REQUEST;
     }
 }

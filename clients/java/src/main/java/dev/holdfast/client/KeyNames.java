@@ -19,7 +19,7 @@ final class KeyNames {
      *
      * @throws HoldfastException if the text is empty
      */
-    static String normalize(String text) {
+    static String hashIfTooLong(String text) {
         if (text.isEmpty()) {
             throw new HoldfastException("the key is empty; name what you lock, such as the id of an order", null);
         }

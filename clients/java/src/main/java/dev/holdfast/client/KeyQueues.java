@@ -18,7 +18,7 @@ final class KeyQueues {
      * How many permits of the shared pool only multi-key calls may take. With more permits in a queue, a multi-key call
      * is less often stuck behind a call that waits for an unrelated key.
      */
-    private static final int MULTI_KEY_ONLY_PERMITS = 64;
+    private static final int SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64;
 
     /** Which calls a queue holds. Calls of different kinds never wait behind each other. */
     enum QueueKind {
@@ -96,9 +96,9 @@ final class KeyQueues {
     KeyQueue join(QueueId id) {
         return queuesById.compute(id, (same, present) -> {
             KeyQueue queue = present == null ? new KeyQueue(id) : present;
-            queue.callCount++;
-            if (id.kind.initialPermits + queue.borrowedSharedPermits < Math.min(queue.callCount, id.kind.maxPermits)
-                    && (id.kind == QueueKind.MULTI_KEY || sharedPermitPool.availablePermits() > MULTI_KEY_ONLY_PERMITS)
+            queue.joinedCallCount++;
+            if (id.kind.initialPermits + queue.borrowedSharedPermits < Math.min(queue.joinedCallCount, id.kind.maxPermits)
+                    && (id.kind == QueueKind.MULTI_KEY || sharedPermitPool.availablePermits() > SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
                     && sharedPermitPool.tryAcquire()) {
                 queue.borrowedSharedPermits++;
                 queue.permits.release();
@@ -117,7 +117,7 @@ final class KeyQueues {
         private final Semaphore permits;
 
         // These two counters are modified only inside ConcurrentHashMap.compute, which serializes the updates.
-        private int callCount;
+        private int joinedCallCount;
         private int borrowedSharedPermits;
 
         private KeyQueue(QueueId id) {
@@ -136,7 +136,7 @@ final class KeyQueues {
 
         @Override
         public void close() {
-            if (queuesById.compute(id, (same, present) -> --callCount == 0 ? null : this) == null) {
+            if (queuesById.compute(id, (same, present) -> --joinedCallCount == 0 ? null : this) == null) {
                 sharedPermitPool.release(borrowedSharedPermits);
             }
         }

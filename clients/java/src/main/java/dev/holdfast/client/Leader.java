@@ -35,7 +35,7 @@ public final class Leader {
      */
     private long lastUsedFencingToken;
 
-    private boolean hasWarnedOfEarlyReturn;
+    private boolean hasWarnedThatWorkReturnedEarly;
 
     /** The polling state of the current call of {@link #run}, or of the last one. */
     private volatile WorkerState latestWorker = new WorkerState();
@@ -99,7 +99,7 @@ public final class Leader {
 
         private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = rootSidecar.forWorker(worker);
-        private final Runnable closeEventStream = sidecar.startCampaign(lock, worker::wake);
+        private final Runnable closeEventStream = sidecar.subscribeAsLeaderCandidate(lock, worker::wake);
 
         /**
          * Polls once, and runs the work if this worker leads. Returns true if the work has returned by itself, and
@@ -138,8 +138,8 @@ public final class Leader {
             try {
                 lease.run(work, logger);
                 if (System.nanoTime() - startedAtNanos < MIN_EXPECTED_WORK_DURATION.toNanos()
-                        && !hasWarnedOfEarlyReturn) {
-                    hasWarnedOfEarlyReturn = true;
+                        && !hasWarnedThatWorkReturnedEarly) {
+                    hasWarnedThatWorkReturnedEarly = true;
                     LOG.log(
                             Level.WARNING,
                             "{0} has returned at once, so this process no longer leads; if it starts a scheduler or"
@@ -152,7 +152,7 @@ public final class Leader {
                 if (e.lease != lease) {
                     throw e; // The exception is about another lease, such as a key that the work has acquired.
                 }
-                logger.logStop(e);
+                logger.logWhyWorkStopped(e);
                 return false;
             } catch (Exception e) {
                 // Log the exception too, because an executor would store it in a future that nobody may read.
@@ -174,17 +174,17 @@ public final class Leader {
          */
         private void pollDuringTerm(Lease lease, Held held) {
             try {
-                worker.sleepUnlessWoken(lease.refreshInterval(worker.pollInterval()));
-                while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverForWork(worker))) {
+                worker.sleepUnlessWoken(lease.renewalOrPollInterval(worker.pollInterval()));
+                while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverWhileWorkerPolls(worker))) {
                     worker.sleepUnlessWoken(
-                            poll(lease, held) ? lease.refreshInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
+                            tryRenewLeadership(lease, held) ? lease.renewalOrPollInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
                 }
             } catch (InterruptedException e) {
                 // The work has ended.
             }
         }
 
-        private boolean poll(Lease lease, Held held) throws InterruptedException {
+        private boolean tryRenewLeadership(Lease lease, Held held) throws InterruptedException {
             try {
                 lease.renew(() -> sidecar.renew(lock, held)).get();
                 return true;

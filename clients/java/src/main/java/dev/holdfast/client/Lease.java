@@ -99,10 +99,10 @@ public final class Lease implements AutoCloseable {
      * The total time by which deadline checks have run behind schedule since a renewal became overdue. A large value
      * means that this process was paused or starved of CPU.
      */
-    private volatile long accumulatedStallNanos;
+    private volatile long accumulatedProcessStallNanos;
 
     /** The {@link System#nanoTime} at which the validity ends. No other process can hold the lock before then. */
-    private volatile long deadlineNanos;
+    private volatile long validUntilNanos;
 
     /** The {@link System#nanoTime} at which the sidecar's last response arrived. */
     private volatile long lastResponseAtNanos = System.nanoTime();
@@ -136,7 +136,7 @@ public final class Lease implements AutoCloseable {
         clientOpenLeases.add(this);
         maxHold = answer.maxHold();
         longestGrantedValidity = answer.validFor();
-        deadlineNanos =
+        validUntilNanos =
                 sentAtNanos + answer.waited().plus(longestGrantedValidity).toNanos();
         scheduleDeadlineCheck();
     }
@@ -147,7 +147,7 @@ public final class Lease implements AutoCloseable {
         Lease member = new Lease(
                 fence,
                 new Held("", token, 0, Duration.ZERO, longestGrantedValidity, false),
-                deadlineNanos - longestGrantedValidity.toNanos(),
+                validUntilNanos - longestGrantedValidity.toNanos(),
                 keepFor -> CompletableFuture.failedFuture(
                         new HoldfastException("several keys are released only together", null)),
                 timer,
@@ -187,7 +187,7 @@ public final class Lease implements AutoCloseable {
         Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
         maxHoldCheck = new MaxHoldCheck(sidecar, initialGrant);
         unsubscribeFromLeaseEvents = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
-        nextRenewal = schedule(refreshInterval(), () -> renewAndReschedule(request));
+        nextRenewal = schedule(renewalOrPollInterval(), () -> renewAndReschedule(request));
     }
 
     /**
@@ -270,14 +270,14 @@ public final class Lease implements AutoCloseable {
      * extended, so the release waits for one validity at most.
      */
     public Duration validFor() {
-        return timeUntil(threadsRelyingOnValidity.registerCurrentThread(deadlineNanos));
+        return timeUntil(threadsRelyingOnValidity.registerCurrentThread(validUntilNanos));
     }
 
     /**
      * Returns the remaining validity like {@link #validFor}, but does not make the release wait for the calling thread.
      */
     Duration remainingValidity() {
-        return timeUntil(deadlineNanos);
+        return timeUntil(validUntilNanos);
     }
 
     private Duration timeUntil(long end) {
@@ -348,7 +348,7 @@ public final class Lease implements AutoCloseable {
         long startedAtNanos = System.nanoTime();
         // The first retry is immediate, because the sidecar may only have closed an idle connection.
         Duration retryDelay = Duration.ZERO;
-        for (long left = deadlineNanos - startedAtNanos; left > 0; left = deadlineNanos - System.nanoTime()) {
+        for (long left = validUntilNanos - startedAtNanos; left > 0; left = validUntilNanos - System.nanoTime()) {
             try {
                 // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
                 releaseSender
@@ -417,16 +417,16 @@ public final class Lease implements AutoCloseable {
                 // that reported it.
                 Thread.currentThread().interrupt();
             }
-            requireHeld(e);
+            throwIfLostBeforeWorkEnded(e);
             throw e;
         } finally {
             detachWorkThread();
             ended.complete(true);
             if (wasInterrupted || stopReasonFuture.isDone()) {
-                threadsRelyingOnValidity.awaitReaders(deadlineNanos);
+                threadsRelyingOnValidity.awaitThreadsRelyingOnValidity(validUntilNanos);
             }
         }
-        requireHeld(null);
+        throwIfLostBeforeWorkEnded(null);
     }
 
     private void interruptWorkThread() {
@@ -466,7 +466,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    private void requireHeld(@Nullable Exception thrown) {
+    private void throwIfLostBeforeWorkEnded(@Nullable Exception thrown) {
         if (!isClosed.get() && !isHeld()) {
             String reason = stopReasonFuture.getNow(describeExpiry());
             throw new LeaseLostException(this, name + " was lost before its work had ended: " + reason, thrown);
@@ -515,8 +515,8 @@ public final class Lease implements AutoCloseable {
         singleKeyLeases.forEach(member -> member.extendDeadline(sentAtNanos, validFor));
         threadsRelyingOnValidity.removeExpired();
         long until = sentAtNanos + validFor.toNanos();
-        if (until - deadlineNanos > 0) {
-            deadlineNanos = until;
+        if (until - validUntilNanos > 0) {
+            validUntilNanos = until;
             longestGrantedValidity = validFor.compareTo(longestGrantedValidity) > 0 ? validFor : longestGrantedValidity;
         }
     }
@@ -550,8 +550,8 @@ public final class Lease implements AutoCloseable {
             renew(request)
                     .whenComplete((response, failure) -> nextRenewal = schedule(
                             failure == null
-                                    ? refreshInterval()
-                                    : refreshInterval().dividedBy(10),
+                                    ? renewalOrPollInterval()
+                                    : renewalOrPollInterval().dividedBy(10),
                             () -> renewAndReschedule(request)));
         }
     }
@@ -572,18 +572,18 @@ public final class Lease implements AutoCloseable {
         long left = timeUntilWorkMustStop().toNanos();
         long untilOverdue = left - longestGrantedValidity.toNanos() / 2;
         long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, longestGrantedValidity.toNanos() / 20);
-        accumulatedStallNanos = untilOverdue > 0 ? 0 : totalStallNanos();
+        accumulatedProcessStallNanos = untilOverdue > 0 ? 0 : totalProcessStallNanos();
         nextDeadlineCheckAtNanos = System.nanoTime() + delay;
         nextDeadlineCheck = schedule(Duration.ofNanos(delay), this::checkDeadline);
     }
 
-    private long totalStallNanos() {
-        return accumulatedStallNanos + Math.max(0, System.nanoTime() - nextDeadlineCheckAtNanos);
+    private long totalProcessStallNanos() {
+        return accumulatedProcessStallNanos + Math.max(0, System.nanoTime() - nextDeadlineCheckAtNanos);
     }
 
     private String describeExpiry() {
-        if (totalStallNanos() > longestGrantedValidity.toNanos() / 4) {
-            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalStallNanos())
+        if (totalProcessStallNanos() > longestGrantedValidity.toNanos() / 4) {
+            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalProcessStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
         // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
@@ -594,8 +594,8 @@ public final class Lease implements AutoCloseable {
                 : "the sidecar did not answer in time";
     }
 
-    private Duration refreshInterval() {
-        return refreshInterval(Duration.ZERO);
+    private Duration renewalOrPollInterval() {
+        return renewalOrPollInterval(Duration.ZERO);
     }
 
     /**
@@ -603,7 +603,7 @@ public final class Lease implements AutoCloseable {
      *
      * @param pollAfter the interval that the sidecar has requested; zero for a key, or if an older sidecar reports none
      */
-    Duration refreshInterval(Duration pollAfter) {
+    Duration renewalOrPollInterval(Duration pollAfter) {
         long usual = pollAfter.isZero()
                 ? longestGrantedValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
                 : pollAfter.toNanos();
@@ -618,7 +618,7 @@ public final class Lease implements AutoCloseable {
     private Duration timeUntilWorkMustStop() {
         // Read the validity before the deadline, because extendDeadline writes them in the opposite order.
         Duration reserve = longestGrantedValidity.dividedBy(10);
-        return Duration.ofNanos(deadlineNanos - System.nanoTime()).minus(reserve);
+        return Duration.ofNanos(validUntilNanos - System.nanoTime()).minus(reserve);
     }
 
     private Future<?> schedule(Duration delay, Runnable task) {

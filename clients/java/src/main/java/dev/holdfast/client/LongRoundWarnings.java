@@ -43,10 +43,10 @@ final class LongRoundWarnings {
         warningIntervalNanos =
                 Math.min(Math.max(2 * warningIntervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
         nextWarningAtNanos = now + warningIntervalNanos;
-        return Optional.of(describe(overdue, timeout));
+        return Optional.of(formatOverdueRoundsWarning(overdue, timeout));
     }
 
-    private String describe(Map<Integer, Duration> overdue, Duration timeout) {
+    private String formatOverdueRoundsWarning(Map<Integer, Duration> overdue, Duration timeout) {
         Map.Entry<Integer, Duration> oldest = Collections.max(overdue.entrySet(), Map.Entry.comparingByValue());
         String others = overdue.entrySet().stream()
                 .filter(round -> !round.equals(oldest))

@@ -21,7 +21,7 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
      * How many times to query again if the sidecar reports that a lease has ended, but not why. Its expiry timer, which
      * records the reason, may fire late.
      */
-    private static final int MAX_RETRIES_FOR_END_REASON = 5;
+    private static final int MAX_RETRIES_TO_LEARN_WHY_LEASE_ENDED = 5;
 
     /**
      * Blocks until the sidecar has reported why the lease ended, or has shown that the lease continues.
@@ -43,7 +43,7 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
                 }
                 Thread.sleep(held.validFor().plus(Holdfast.RETRY_DELAY).toMillis());
             } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN))
-                    && retries++ < MAX_RETRIES_FOR_END_REASON) {
+                    && retries++ < MAX_RETRIES_TO_LEARN_WHY_LEASE_ENDED) {
                 Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             } else {
                 return response.equals(new LeaseEnded(LeaseEnded.Reason.MAX_HOLD));

@@ -13,19 +13,19 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 final class PodKeyLimiter {
 
-    private static final int MAX_POD_KEYS = 1000;
+    private static final int MAX_HELD_OR_REQUESTED_KEYS_PER_POD = 1000;
 
     /**
      * How much of the pod's key limit is set aside for priority calls: those that must not wait, such as
      * {@code tryAcquire}, and those whose caller already holds another key.
      */
-    private static final int RESERVED_POD_KEYS = 100;
+    private static final int KEYS_RESERVED_FOR_PRIORITY_CALLS = 100;
 
     /** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
     /** How long a call without priority waits before it may use the keys that are set aside for priority calls. */
-    private static final Duration DELAY_BEFORE_USING_RESERVED_KEYS = Duration.ofMillis(100);
+    private static final Duration DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS = Duration.ofMillis(100);
 
     private final Set<KeyReservation> priorityWaiters = new LinkedHashSet<>();
     private final Set<KeyReservation> regularWaiters = new LinkedHashSet<>();
@@ -33,13 +33,13 @@ final class PodKeyLimiter {
     private final Set<KeyReservation> pendingCancellations = new LinkedHashSet<>();
 
     /** How many keys are held, or requested from the sidecar. */
-    private int admittedKeys;
+    private int heldOrRequestedKeyCount;
 
     /**
      * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in
      * {@link #reserveKeys}.
      */
-    private int admittedOrWaitingKeys;
+    private int heldRequestedOrWaitingKeyCount;
 
     private final TimeSource clock;
 
@@ -59,9 +59,9 @@ final class PodKeyLimiter {
         try {
             // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly,
             // and the keys of all calls must then still fit into the pod's limit.
-            boolean needsReservedKeys = addWaitingKeys(keyCount) && !hasPriority;
+            boolean needsReservedKeys = addWaitingKeysAndCheckIfReserveNeeded(keyCount) && !hasPriority;
             if (needsReservedKeys) {
-                clock.sleep(DELAY_BEFORE_USING_RESERVED_KEYS);
+                clock.sleep(DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS);
             }
             enqueue(reservation, hasPriority, needsReservedKeys);
             isAdmitted = clock.await(reservation.admissionLatch, timeoutNanos);
@@ -83,7 +83,7 @@ final class PodKeyLimiter {
     synchronized KeyReservation trackCancellation(int keyCount) {
         KeyReservation reservation = new KeyReservation(keyCount);
         pendingCancellations.add(reservation);
-        admittedOrWaitingKeys += keyCount;
+        heldRequestedOrWaitingKeyCount += keyCount;
         admit(reservation);
         return reservation;
     }
@@ -93,13 +93,13 @@ final class PodKeyLimiter {
      * together retry about a thousand times a second at most.
      */
     synchronized Duration retryDelay() {
-        long millis = Math.max(Holdfast.RETRY_DELAY.toMillis(), admittedKeys);
+        long millis = Math.max(Holdfast.RETRY_DELAY.toMillis(), heldOrRequestedKeyCount);
         return Duration.ofMillis(millis + ThreadLocalRandom.current().nextLong(millis / 2));
     }
 
     static HoldfastException overloadError() {
         String why = "the call has timed out behind other calls of this client; a pod holds or awaits at most "
-                + MAX_POD_KEYS + " keys at once";
+                + MAX_HELD_OR_REQUESTED_KEYS_PER_POD + " keys at once";
         return new HoldfastException(why, new IOException(why));
     }
 
@@ -107,26 +107,26 @@ final class PodKeyLimiter {
      * Adds a new call's keys to the count of waiting keys. Returns true if the call fits only by using the keys that
      * are set aside for priority calls, and the keys of all calls together are within the pod's limit.
      */
-    private synchronized boolean addWaitingKeys(int keyCount) {
-        admittedOrWaitingKeys += keyCount;
-        return admittedKeys + keyCount > MAX_POD_KEYS - RESERVED_POD_KEYS && admittedOrWaitingKeys <= MAX_POD_KEYS;
+    private synchronized boolean addWaitingKeysAndCheckIfReserveNeeded(int keyCount) {
+        heldRequestedOrWaitingKeyCount += keyCount;
+        return heldOrRequestedKeyCount + keyCount > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }
 
     private synchronized void enqueue(KeyReservation reservation, boolean hasPriority, boolean needsReservedKeys) {
-        (hasPriority || (needsReservedKeys && admittedOrWaitingKeys <= MAX_POD_KEYS) ? priorityWaiters : regularWaiters)
+        (hasPriority || (needsReservedKeys && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD) ? priorityWaiters : regularWaiters)
                 .add(reservation);
         admitWaiters();
     }
 
     private void admitWaiters() {
-        admitWaiters(priorityWaiters, MAX_POD_KEYS);
+        admitWaiters(priorityWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD);
         if (priorityWaiters.isEmpty() && pendingCancellations.size() < MAX_PENDING_CANCELLATIONS) {
-            admitWaiters(regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
+            admitWaiters(regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS);
         }
     }
 
     private void admitWaiters(Set<KeyReservation> waiting, int limit) {
-        while (!waiting.isEmpty() && admittedKeys + waiting.iterator().next().keyCount <= limit) {
+        while (!waiting.isEmpty() && heldOrRequestedKeyCount + waiting.iterator().next().keyCount <= limit) {
             KeyReservation first = waiting.iterator().next();
             waiting.remove(first);
             admit(first);
@@ -134,7 +134,7 @@ final class PodKeyLimiter {
     }
 
     private void admit(KeyReservation reservation) {
-        admittedKeys += reservation.keyCount;
+        heldOrRequestedKeyCount += reservation.keyCount;
         reservation.admissionLatch.countDown();
     }
 
@@ -156,8 +156,8 @@ final class PodKeyLimiter {
             synchronized (PodKeyLimiter.this) {
                 if (!isFreed) {
                     isFreed = true;
-                    admittedOrWaitingKeys -= keyCount;
-                    admittedKeys -= admissionLatch.getCount() == 0 ? keyCount : 0;
+                    heldRequestedOrWaitingKeyCount -= keyCount;
+                    heldOrRequestedKeyCount -= admissionLatch.getCount() == 0 ? keyCount : 0;
                     pendingCancellations.remove(this);
                     priorityWaiters.remove(this);
                     regularWaiters.remove(this);

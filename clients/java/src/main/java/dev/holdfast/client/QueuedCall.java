@@ -66,7 +66,7 @@ final class QueuedCall {
      * A call that has timed out in a queue may reuse another call's "key is held" response, instead of sending a
      * request. That response's request must have been sent at most this long before the timeout.
      */
-    private static final long MAX_SHARED_REFUSAL_AGE_NANOS =
+    private static final long MAX_REUSABLE_REFUSAL_AGE_NANOS =
             Duration.ofMillis(100).toNanos();
 
     /**
@@ -92,7 +92,7 @@ final class QueuedCall {
     private final KeyQueues keyQueues;
     private final PodKeyLimiter podKeyLimiter;
     private final List<String> keys;
-    private final boolean holdsOtherKey;
+    private final boolean callerHoldsOtherKey;
     private final long startedAtNanos;
     private final Duration retryTimeout;
 
@@ -107,7 +107,7 @@ final class QueuedCall {
         this.clock = holdfast.clock;
         this.keyQueues = holdfast.keyQueues;
         this.podKeyLimiter = holdfast.podKeyLimiter;
-        this.holdsOtherKey = holdfast.currentThreadHoldsAnyKey();
+        this.callerHoldsOtherKey = holdfast.currentThreadHoldsAnyKey();
         this.keys = keys;
         this.startedAtNanos = startedAtNanos;
         this.retryTimeout = timeout;
@@ -138,13 +138,13 @@ final class QueuedCall {
         // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
         // that it caches, alive while any call for these keys is running.
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
-            AcquireAttempt waiting = () -> sendWithProbe(attempt, nonWaitingAttempt, false);
+            AcquireAttempt waiting = () -> sendProbingFirstIfManyCallsInFlight(attempt, nonWaitingAttempt, false);
             Result result = kind == QueueKind.WATCH_HOLDER
                     ? sendUnlessEarlierCallWasRefused(waiting)
                     : acquirePermitsAndSend(kind, keys, wait, waiting);
             return result != null
                     ? result
-                    : makeFinalAttempt(finalQueue, () -> sendWithProbe(nonWaitingAttempt, nonWaitingAttempt, true));
+                    : makeFinalAttemptAfterQueueTimeout(finalQueue, () -> sendProbingFirstIfManyCallsInFlight(nonWaitingAttempt, nonWaitingAttempt, true));
         }
     }
 
@@ -155,20 +155,20 @@ final class QueuedCall {
      *
      * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */
-    private Result sendWithProbe(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
+    private Result sendProbingFirstIfManyCallsInFlight(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
             throws InterruptedException {
         try {
-            if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || holdsOtherKey) {
+            if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || callerHoldsOtherKey) {
                 return attempt.send();
             }
-            Result probeResult = sendProbe(nonWaitingAttempt);
+            Result probeResult = sendNonWaitingAcquireProbe(nonWaitingAttempt);
             return probeResult.lease.isPresent() || isFinalAttempt ? probeResult : attempt.send();
         } finally {
             keyQueues.callsInFlight.decrementAndGet();
         }
     }
 
-    private Result sendProbe(AcquireAttempt nonWaitingAttempt) throws InterruptedException {
+    private Result sendNonWaitingAcquireProbe(AcquireAttempt nonWaitingAttempt) throws InterruptedException {
         try (KeyQueue queue = joinQueue(QueueKind.PROBE, "")) {
             acquirePermitOrThrow(queue);
             try {
@@ -186,7 +186,7 @@ final class QueuedCall {
     }
 
     private KeyQueue joinQueue(QueueKind kind, String key) {
-        return keyQueues.join(new KeyQueues.QueueId(kind, key, holdsOtherKey));
+        return keyQueues.join(new KeyQueues.QueueId(kind, key, callerHoldsOtherKey));
     }
 
     /**
@@ -197,7 +197,7 @@ final class QueuedCall {
             QueueKind kind, List<String> remainingKeys, Duration wait, AcquireAttempt attempt)
             throws InterruptedException {
         if (remainingKeys.isEmpty()) {
-            return reserveKeysAndSend(attempt, holdsOtherKey);
+            return reserveKeysAndSend(attempt, callerHoldsOtherKey);
         }
         try (KeyQueue queue = joinQueue(kind, remainingKeys.get(0))) {
             if (!queue.acquirePermit(remainingNanos(wait))) {
@@ -243,14 +243,14 @@ final class QueuedCall {
      * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such
      * call has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
      */
-    private Result makeFinalAttempt(KeyQueue finalQueue, AcquireAttempt attempt) throws InterruptedException {
+    private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt) throws InterruptedException {
         long waitEndedAtNanos = clock.nanoTime();
         acquirePermitOrThrow(finalQueue);
         try {
             TimestampedRefusal refusal = finalQueue.lastRefusal;
             if (refusal != null
                     && refusal.sentAtNanos() - startedAtNanos >= 0
-                    && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_SHARED_REFUSAL_AGE_NANOS) {
+                    && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_REUSABLE_REFUSAL_AGE_NANOS) {
                 return new Result(Optional.empty(), refusal);
             }
             return sendAndRecordOutcome(attempt, finalQueue);
@@ -262,7 +262,7 @@ final class QueuedCall {
     /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
     private Result sendAndRecordOutcome(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
         try {
-            Result result = reserveKeysAndSend(attempt, holdsOtherKey);
+            Result result = reserveKeysAndSend(attempt, callerHoldsOtherKey);
             if (result.refusal != null) {
                 queue.lastRefusal = result.refusal;
             }

@@ -85,7 +85,7 @@ final class ShardThread {
             lease.run(held -> runRounds(work), logger);
         } catch (Exception | Error e) { // Errors count too, because a poison message can overflow the stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
-                logger.logStop(lost);
+                logger.logWhyWorkStopped(lost);
             } else {
                 backoff.recordFailure(System.nanoTime());
                 LOG.log(Level.ERROR, () -> logger.name() + " has failed, so this pod gives up that shard", e);

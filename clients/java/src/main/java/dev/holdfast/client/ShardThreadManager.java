@@ -25,7 +25,7 @@ final class ShardThreadManager {
      * The poll interval for an older sidecar, which reports none. It is well below the ten seconds after which a pod
      * that does not poll loses its shards.
      */
-    private static final Duration FALLBACK_POLL_INTERVAL = Duration.ofSeconds(3);
+    private static final Duration POLL_INTERVAL_FOR_OLDER_SIDECAR = Duration.ofSeconds(3);
 
     private final String lock;
     private final Holdfast holdfast;
@@ -150,11 +150,11 @@ final class ShardThreadManager {
     /** Returns the time until the next poll. */
     Duration nextPollDelay() {
         Duration maxInterval =
-                workerState.sidecarIgnoresWorkerIds() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
+                workerState.sidecarIgnoresWorkerIds() ? POLL_INTERVAL_FOR_OLDER_SIDECAR : workerState.pollInterval();
         return runningThreads().stream()
                 .map(ShardThread::lease)
                 .filter(Lease::isHeld)
-                .map(lease -> lease.refreshInterval(workerState.pollInterval()))
+                .map(lease -> lease.renewalOrPollInterval(workerState.pollInterval()))
                 .filter(period -> period.compareTo(maxInterval) < 0)
                 .min(Comparator.naturalOrder())
                 .map(period -> period.compareTo(MIN_POLL_INTERVAL) < 0 ? MIN_POLL_INTERVAL : period)

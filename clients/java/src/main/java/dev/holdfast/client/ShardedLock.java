@@ -151,7 +151,7 @@ public final class ShardedLock {
             } finally {
                 isShuttingDown = true;
                 shardThreads.stopAllWork();
-                leaveOnce()
+                sendLeaveRequestOnce()
                         .ifPresent(reply -> shardThreads.resignShardsWithoutRunningWork(
                                 (ShardAssignment) reply.response(), reply.sentAtNanos()));
                 pollUntilAllWorkEnded();
@@ -186,7 +186,7 @@ public final class ShardedLock {
          */
         private void leaveIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {
-                leaveOnce();
+                sendLeaveRequestOnce();
             }
         }
 
@@ -194,7 +194,7 @@ public final class ShardedLock {
          * Ends this pod's membership on the first call. Returns the sidecar's response, which lists the shards that the
          * pod still had; empty if that request failed.
          */
-        private synchronized Optional<TimestampedResponse> leaveOnce() {
+        private synchronized Optional<TimestampedResponse> sendLeaveRequestOnce() {
             if (!hasSentLeaveRequest) {
                 hasSentLeaveRequest = true;
                 if (worker.sidecarIgnoresWorkerIds()) {

@@ -27,7 +27,7 @@ interface Sidecar {
      * Returns whether the sidecar delays a hand-over for as long as this worker keeps polling. An older sidecar does
      * not.
      */
-    default boolean delaysHandOverForWork(WorkerState worker) {
+    default boolean delaysHandOverWhileWorkerPolls(WorkerState worker) {
         return !worker.sidecarIgnoresWorkerIds();
     }
 
@@ -93,7 +93,7 @@ interface Sidecar {
      * Like {@link #subscribeToLock}, for a worker that calls {@link #pollLeadership}. Run the returned task only after all its work has
      * ended, because the sidecar takes the disconnect as proof of that.
      */
-    default Runnable startCampaign(String lock, Runnable onChange) {
+    default Runnable subscribeAsLeaderCandidate(String lock, Runnable onChange) {
         return subscribeToLock(lock, onChange);
     }
 
@@ -119,8 +119,8 @@ interface Sidecar {
      */
     record WaitOptions(Duration maxWait, String waitFor, String requestId, boolean isCancellation) {
 
-        static final String WAIT_FOR_VANISHED = "vanished";
-        static final String WAIT_FOR_OVERDUE = "overdue";
+        static final String WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES = "vanished";
+        static final String WAIT_ONLY_IF_HOLDER_IS_OVERDUE = "overdue";
 
         /**
          * Returns options that wait until the holder renews the key, releases it or turns out to have crashed. Use the
@@ -128,7 +128,7 @@ interface Sidecar {
          * response never arrived, and a retry with a new ID would mistake that lease for another process's.
          */
         static WaitOptions waitingUntilHolderRenews() {
-            return new WaitOptions(Duration.ZERO, WAIT_FOR_VANISHED, newRequestId(), false);
+            return new WaitOptions(Duration.ZERO, WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES, newRequestId(), false);
         }
 
         /**
@@ -136,7 +136,7 @@ interface Sidecar {
          * suggests that the holder has crashed.
          */
         static WaitOptions waitingOnlyIfHolderIsOverdue() {
-            return new WaitOptions(Duration.ZERO, WAIT_FOR_OVERDUE, newRequestId(), false);
+            return new WaitOptions(Duration.ZERO, WAIT_ONLY_IF_HOLDER_IS_OVERDUE, newRequestId(), false);
         }
 
         static WaitOptions atMost(Duration maxWait) {

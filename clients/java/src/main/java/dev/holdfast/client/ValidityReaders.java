@@ -24,7 +24,7 @@ final class ValidityReaders {
      * The lease's deadline at the moment when its work ended; empty until then. It caps the deadlines that threads get
      * afterwards. Otherwise a thread that keeps reading the validity could delay the release forever.
      */
-    private OptionalLong finalDeadlineNanos = OptionalLong.empty();
+    private OptionalLong leaseDeadlineWhenWorkEndedNanos = OptionalLong.empty();
 
     /**
      * Registers the calling thread, and returns the deadline on which it may rely.
@@ -32,8 +32,8 @@ final class ValidityReaders {
      * @param deadline the lease's deadline, as a reading of {@link System#nanoTime}
      */
     synchronized long registerCurrentThread(long deadline) {
-        long granted = finalDeadlineNanos.isPresent() && finalDeadlineNanos.getAsLong() - deadline < 0
-                ? finalDeadlineNanos.getAsLong()
+        long granted = leaseDeadlineWhenWorkEndedNanos.isPresent() && leaseDeadlineWhenWorkEndedNanos.getAsLong() - deadline < 0
+                ? leaseDeadlineWhenWorkEndedNanos.getAsLong()
                 : deadline;
         deadlinesByThread.put(Thread.currentThread(), granted);
         return granted;
@@ -48,9 +48,9 @@ final class ValidityReaders {
      *
      * @param deadline the lease's deadline. After this call, {@link #registerCurrentThread} never returns a later one.
      */
-    void awaitReaders(long deadline) {
+    void awaitThreadsRelyingOnValidity(long deadline) {
         synchronized (this) {
-            finalDeadlineNanos = OptionalLong.of(deadline);
+            leaseDeadlineWhenWorkEndedNanos = OptionalLong.of(deadline);
         }
         deadlinesByThread.remove(Thread.currentThread());
         while (true) {

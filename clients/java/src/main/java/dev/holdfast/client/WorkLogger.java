@@ -22,7 +22,7 @@ record WorkLogger(Logger log, String name) {
      * The minimum time that interrupted work gets to stop before a warning is logged. After a pause of the whole
      * process, the lease has already expired, and the work would otherwise have no time to react.
      */
-    private static final Duration MIN_STOP_GRACE_PERIOD = Duration.ofSeconds(1);
+    private static final Duration MIN_TIME_TO_STOP_BEFORE_WARNING = Duration.ofSeconds(1);
 
     /** Limits the search through an exception's causes, which may form a cycle. */
     private static final int MAX_CAUSE_DEPTH = 20;
@@ -31,7 +31,7 @@ record WorkLogger(Logger log, String name) {
      * Logs why the work of a leader or a shard had to stop. Also logs the work's exception, unless that is only the
      * interrupt.
      */
-    void logStop(LeaseLostException lost) {
+    void logWhyWorkStopped(LeaseLostException lost) {
         log.log(
                 lost.lease.wasStoppedGracefully() ? Level.INFO : Level.WARNING,
                 () -> name + " stops: " + lost.getMessage());
@@ -53,7 +53,7 @@ record WorkLogger(Logger log, String name) {
     /** Waits, after a lease was lost, until its work has ended. Logs a warning if the work outlives the validity. */
     void warnIfWorkOutlivesLease(Lease lease, String reason, CompletableFuture<Boolean> ended) {
         long startedAtNanos = System.nanoTime();
-        long remainingMillis = Math.max(lease.remainingValidity().toMillis(), MIN_STOP_GRACE_PERIOD.toMillis());
+        long remainingMillis = Math.max(lease.remainingValidity().toMillis(), MIN_TIME_TO_STOP_BEFORE_WARNING.toMillis());
         // Read the validity again after each wait, because a hand-over keeps extending it while the work stops.
         while (remainingMillis > 0
                 && !ended.copy()

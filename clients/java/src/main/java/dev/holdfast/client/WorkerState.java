@@ -71,7 +71,7 @@ final class WorkerState {
     }
 
     /** Stores the lock's settings from a response. Zero stands for a missing setting, and selects its default. */
-    void setLockSettings(Duration lease, Duration handOver) {
+    void setLeaseDurationAndHandOverTimeout(Duration lease, Duration handOver) {
         leaseDuration = lease.isZero() ? DEFAULT_LEASE_DURATION : lease;
         handOverTimeout = handOver.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : handOver;
     }

@@ -260,7 +260,7 @@ class HoldfastTest {
         try (Lease lease = holdfast.acquire("orders", "order-7", LONG).orElseThrow()) {
             await().until(() -> lease.validFor().compareTo(LONG.dividedBy(2)) > 0);
 
-            assertThat(lease.refreshInterval(Duration.ZERO)).isGreaterThan(LONG.dividedBy(4));
+            assertThat(lease.renewalOrPollInterval(Duration.ZERO)).isGreaterThan(LONG.dividedBy(4));
             assertThat(renewals).hasValue(1);
         }
     }

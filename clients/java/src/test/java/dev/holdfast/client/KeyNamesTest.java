@@ -19,7 +19,7 @@ class KeyNamesTest {
     /** The value is that of sha256sum. */
     @Test
     void longKeyHasTheSameNameInEveryVersion() {
-        assertThat(KeyNames.normalize("k".repeat(257)))
+        assertThat(KeyNames.hashIfTooLong("k".repeat(257)))
                 .isEqualTo("sha256:a5de0e3c93b4322bf1d2e6cc13119219d665142374de7f2b06bae237759c73e2");
     }
 
@@ -34,7 +34,7 @@ class KeyNamesTest {
                 builder.append(parts.get(random.nextInt(parts.size())));
             }
             String text = builder.toString();
-            String key = KeyNames.normalize(text);
+            String key = KeyNames.hashIfTooLong(text);
 
             assertThat(isAccepted(key)).as(text).isTrue();
             assertThat(key.equals(text)).as(text).isEqualTo(isAccepted(text));
@@ -70,9 +70,9 @@ class KeyNamesTest {
             for (JsonObject vector : vectors("keys")) {
                 String key = vector.getString("key");
                 assertThat(vector.getString("name"))
-                        .isEqualTo(KeyNames.normalize(key))
+                        .isEqualTo(KeyNames.hashIfTooLong(key))
                         .isEqualTo(new Key(key).text());
-                assertThat(KeyNames.fenceName("orders", KeyNames.normalize(key)))
+                assertThat(KeyNames.fenceName("orders", KeyNames.hashIfTooLong(key)))
                         .isEqualTo(vector.getString("fence"));
                 for (var shard : vector.getJsonObject("shards")) {
                     assertThat(new Shard(
