@@ -27,7 +27,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * How many times storing a new token may time out on the row lock of the previous holder's transactions before it
      * fails.
      */
-    private static final int MAX_ROW_LOCK_TIMEOUT_COUNT = 2;
+    private static final int MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN = 2;
 
     /** The SQLSTATE codes with which the supported databases report a missing table or schema. */
     private static final Set<String> MISSING_TABLE_SQL_STATES =
@@ -131,8 +131,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * @param previous the previous holder's fence
      * @param timeoutCount the number of lock timeouts so far
      */
-    void evictPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
-        if (timeoutCount >= MAX_ROW_LOCK_TIMEOUT_COUNT) {
+    void handleRowLockedByPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
+        if (timeoutCount >= MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN) {
             throw new SQLTransientException(
                     "the last holder of " + previous.lockName()
                             + " has a transaction open; try again when it has ended,"
@@ -176,13 +176,13 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * Throws if this connection cannot fence a transaction that the application itself begins and commits. Called
      * before guarded work turns auto-commit off.
      */
-    void validateApplicationTransaction() throws SQLException {}
+    void requireCanFenceApplicationManagedTransaction() throws SQLException {}
 
     /**
      * Throws if this connection cannot fence a transaction that something else may commit, such as a JTA transaction
      * manager. Called before the first guarded statement if auto-commit was already off.
      */
-    void validateExternalTransaction() throws SQLException {}
+    void requireCanFenceExternallyManagedTransaction() throws SQLException {}
 
     /** Whether {@link Connection#setTransactionIsolation} commits the open transaction. */
     boolean commitsOnIsolationChange() {

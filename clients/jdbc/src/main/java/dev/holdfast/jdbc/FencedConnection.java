@@ -146,8 +146,8 @@ final class FencedConnection {
                     return invokeTarget(method, arguments);
                 }
                 case "setSchema", "setCatalog" -> {
-                    heldConnection.beforeSchemaChange();
-                    transactionGuard.recordSavepointOrSchemaChange();
+                    heldConnection.markCurrentSchemaSwitched();
+                    transactionGuard.recordSavepointOrSchemaSwitch();
                     return invokeTarget(method, arguments);
                 }
                 case "close" -> {
@@ -255,7 +255,7 @@ final class FencedConnection {
                     }
                     return statementProxy;
                 }
-                case "insertRow", "updateRow", "deleteRow" -> transactionGuard.beforeRowChange();
+                case "insertRow", "updateRow", "deleteRow" -> transactionGuard.beforeWriteThroughResultSet();
                 default -> {}
             }
             return invokeTarget(method, arguments);

@@ -97,7 +97,7 @@ public final class FencedDataSource implements DataSource {
      * @throws IllegalStateException if this call would add a lease to guarded work that has a transaction open
      */
     public <E extends Exception> void run(Lease lease, Work<E> work) throws E, SQLException {
-        runGuarded(List.of(pendingFenceFor(lease)), work);
+        storeTokensAndRunFenced(List.of(pendingFenceFor(lease)), work);
     }
 
     /**
@@ -105,7 +105,7 @@ public final class FencedDataSource implements DataSource {
      * the work must change only rows that belong to this shard.
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
-        runGuarded(
+        storeTokensAndRunFenced(
                 List.of(new PendingFence(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
     }
 
@@ -120,7 +120,7 @@ public final class FencedDataSource implements DataSource {
         if (leases.isEmpty()) {
             throw new IllegalArgumentException("guarded work needs at least one lease");
         }
-        runGuarded(leases.values().stream().map(this::pendingFenceFor).toList(), work);
+        storeTokensAndRunFenced(leases.values().stream().map(this::pendingFenceFor).toList(), work);
     }
 
     private PendingFence pendingFenceFor(Lease lease) {
@@ -131,7 +131,7 @@ public final class FencedDataSource implements DataSource {
      * Runs work with the requested fences added to those of the enclosing {@code run} calls. It stores the new tokens
      * first, and restores the thread's previous fences afterwards.
      */
-    private <E extends Exception> void runGuarded(List<PendingFence> requested, Work<E> work) throws E, SQLException {
+    private <E extends Exception> void storeTokensAndRunFenced(List<PendingFence> requested, Work<E> work) throws E, SQLException {
         ThreadFences outer = currentThreadFences();
         List<PendingFence> added = requested.stream()
                 .filter(each -> !each.isContainedIn(outer.fences()))
@@ -214,7 +214,7 @@ public final class FencedDataSource implements DataSource {
         Connection connection = delegate.getConnection();
         if (!currentThreadFences().tokensToConfirmOnNewConnection().isEmpty()) {
             try {
-                threadFences.set(currentThreadFences().confirmTokensOn(connection));
+                threadFences.set(currentThreadFences().storeUnconfirmedTokensAgainOn(connection));
             } catch (SQLException e) {
                 try (connection) {
                     throw e;

@@ -33,7 +33,7 @@ final class HeldConnection {
     /**
      * Held while the connection is borrowed to store tokens, so that another thread that starts to use it has to wait.
      */
-    private final Lock lendingLock = new ReentrantLock();
+    private final Lock lentForStoringTokensLock = new ReentrantLock();
 
     /**
      * Whether a thread other than the owner has used the connection. It could do so again at any time, so the
@@ -47,7 +47,7 @@ final class HeldConnection {
      */
     private boolean isSessionAltered;
 
-    private boolean isSchemaChanged;
+    private boolean isCurrentSchemaSwitched;
 
     HeldConnection(Connection connection, TransactionGuard transactionGuard) {
         this.connection = connection;
@@ -60,11 +60,11 @@ final class HeldConnection {
      */
     void beforeJdbcCall() {
         if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
-            lendingLock.lock();
+            lentForStoringTokensLock.lock();
             try {
                 isUsedByOtherThread = true;
             } finally {
-                lendingLock.unlock();
+                lentForStoringTokensLock.unlock();
             }
         }
     }
@@ -81,12 +81,12 @@ final class HeldConnection {
         isSessionAltered = true;
     }
 
-    void beforeSchemaChange() {
-        isSchemaChanged = true;
+    void markCurrentSchemaSwitched() {
+        isCurrentSchemaSwitched = true;
     }
 
     /** Whether the connection is open, and has been used only by the thread that obtained it. */
-    boolean isHeldByOwnerThread() {
+    boolean isOpenAndUsedOnlyByOwnerThread() {
         try {
             return !isUsedByOtherThread && !connection.isClosed();
         } catch (SQLException broken) {
@@ -121,16 +121,16 @@ final class HeldConnection {
      */
     Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction)
             throws SQLException {
-        lendingLock.lock();
+        lentForStoringTokensLock.lock();
         try {
             boolean canLend = !isUsedByOtherThread
                     && !isSessionAltered
-                    && (!isSchemaChanged || table.nameParts().size() > 1)
+                    && (!isCurrentSchemaSwitched || table.nameParts().size() > 1)
                     && !transactionGuard.hasUncommittedWork()
                     && !connection.isReadOnly();
             return canLend ? Optional.of(tokenStoreAction.use(connection)) : Optional.empty();
         } finally {
-            lendingLock.unlock();
+            lentForStoringTokensLock.unlock();
         }
     }
 }

@@ -51,7 +51,7 @@ final class HeldConnections {
                 Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);
         open.removeIf(reference -> {
             HeldConnection connection = reference.get();
-            return connection == null || !connection.isHeldByOwnerThread();
+            return connection == null || !connection.isOpenAndUsedOnlyByOwnerThread();
         });
         if (open.isEmpty()) {
             threadConnections.remove();

@@ -34,7 +34,7 @@ final class MySqlSession extends FenceSession {
     private static final Pattern SET_TRANSACTION = Pattern.compile("SET (SESSION )?TRANSACTION ");
 
     /** Matches the SET variants that commit, run another statement, or change how the rest of the text is parsed. */
-    private static final Pattern UNSAFE_SETTING =
+    private static final Pattern SETTING_THAT_MAY_COMMIT_OR_ALTER_PARSING =
             Pattern.compile("(?i)autocommit|sql_mode|(?<![@'\\w])(password|role|statement|resource)\\b");
 
     private static final String SERVER_VARIABLES_SQL =
@@ -151,7 +151,7 @@ final class MySqlSession extends FenceSession {
         for (SqlText.ParsedStatement statement : text.statements()) {
             if (!statement.beginsWith(NON_COMMITTING_STATEMENT)
                     || (statement.beginsWith(SET_STATEMENT)
-                            && UNSAFE_SETTING.matcher(statement.text()).find())) {
+                            && SETTING_THAT_MAY_COMMIT_OR_ALTER_PARSING.matcher(statement.text()).find())) {
                 throw implicitCommitError(sql);
             }
         }
@@ -168,8 +168,8 @@ final class MySqlSession extends FenceSession {
      * a COMMIT, which fails inside XA and does nothing outside.
      */
     @Override
-    void validateApplicationTransaction() throws SQLException {
-        executeOutsideXa("COMMIT");
+    void requireCanFenceApplicationManagedTransaction() throws SQLException {
+        executeOrThrowIfInXaTransaction("COMMIT");
     }
 
     /**
@@ -177,7 +177,7 @@ final class MySqlSession extends FenceSession {
      * changes nothing, but fails with an error code that reveals whether another one is active.
      */
     @Override
-    void validateExternalTransaction() throws SQLException {
+    void requireCanFenceExternallyManagedTransaction() throws SQLException {
         String end = "XA END 'holdfast'";
         try {
             // In MariaDB, handle the expected error on the server, because the driver would log it.
@@ -193,7 +193,7 @@ final class MySqlSession extends FenceSession {
         }
     }
 
-    private void executeOutsideXa(String sql) throws SQLException {
+    private void executeOrThrowIfInXaTransaction(String sql) throws SQLException {
         try {
             execute(sql);
         } catch (SQLException e) {
@@ -214,7 +214,7 @@ final class MySqlSession extends FenceSession {
 
     @Override
     void beginReadOnlyTransaction(List<Fence> fences, boolean isSetupOnly) throws SQLException {
-        executeOutsideXa("START TRANSACTION READ ONLY");
+        executeOrThrowIfInXaTransaction("START TRANSACTION READ ONLY");
         rejectLaggingReplica(fences);
     }
 

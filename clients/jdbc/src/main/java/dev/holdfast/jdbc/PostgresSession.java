@@ -42,7 +42,7 @@ final class PostgresSession extends FenceSession {
     /**
      * Checks the token and takes a shared lock on its row. Returns no row if the check fails.
      *
-     * <p>It also takes the advisory lock by which {@link #evictPreviousHolder} finds this session, and sets the flag
+     * <p>It also takes the advisory lock by which {@link #handleRowLockedByPreviousHolder} finds this session, and sets the flag
      * that {@link #mayHaveLeftoverTransaction} reads. The {@code to_regclass} condition fails if this transaction sees
      * a different fence table than {@link #resolveTable} found, because the next holder might use that one.
      */
@@ -80,7 +80,7 @@ final class PostgresSession extends FenceSession {
             "(CREATE (UNIQUE )?INDEX|DROP INDEX|REINDEX \\w+) CONCURRENTLY |VACUUM |ALTER SYSTEM |(CREATE|DROP) (DATABASE|TABLESPACE) ");
 
     /** The number of lock timeouts after which a new holder gives up, if its role may not terminate other sessions. */
-    private static final int MAX_ROW_LOCK_TIMEOUT_COUNT_WITHOUT_PRIVILEGE = 6;
+    private static final int MAX_LOCK_TIMEOUTS_WITHOUT_TERMINATE_PRIVILEGE = 6;
 
     // PostgreSQL's SQLSTATE codes.
     private static final String LOCK_TIMEOUT_SQL_STATE = "55P03";
@@ -147,7 +147,7 @@ final class PostgresSession extends FenceSession {
     }
 
     @Override
-    void evictPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
+    void handleRowLockedByPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
         try (PreparedStatement terminate = connection.prepareStatement(TERMINATE_SESSIONS_SQL)) {
             terminate.setLong(1, previous.advisoryLockKey());
             terminate.execute();
@@ -155,7 +155,7 @@ final class PostgresSession extends FenceSession {
             if (!sqlState(e).equals(INSUFFICIENT_PRIVILEGE_SQL_STATE)) {
                 throw e;
             }
-            if (timeoutCount >= MAX_ROW_LOCK_TIMEOUT_COUNT_WITHOUT_PRIVILEGE) {
+            if (timeoutCount >= MAX_LOCK_TIMEOUTS_WITHOUT_TERMINATE_PRIVILEGE) {
                 throw new SQLTransientException(
                         "the last holder of " + previous.lockName()
                                 + " has a transaction open, and this role may not end"

@@ -40,7 +40,7 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
      * nothing unconfirmed. The original fence of such a token may name a different table. It is kept as well if this
      * connection finds the token in that table.
      */
-    ThreadFences confirmTokensOn(Connection connection) throws SQLException {
+    ThreadFences storeUnconfirmedTokensAgainOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()
                 && HeldConnection.databaseIdOf(connection).equals(tokenDatabaseId)) {
             // The connection may have joined an open transaction, which storing a token would end.

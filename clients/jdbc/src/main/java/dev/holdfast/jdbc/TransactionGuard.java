@@ -60,17 +60,17 @@ final class TransactionGuard {
     /** Whether this transaction needs no further check for a lagging replica. */
     private boolean isReplicaLagChecked;
 
-    /** Whether this externally managed transaction has passed {@link FenceSession#validateExternalTransaction}. */
+    /** Whether this externally managed transaction has passed {@link FenceSession#requireCanFenceExternallyManagedTransaction}. */
     private boolean isExternalTransactionValidated;
 
     /** Whether this externally managed transaction is known to be writable, which saves querying its read-only mode. */
-    private boolean isKnownWritable;
+    private boolean isExternalTransactionKnownWritable;
 
     /**
      * Whether this transaction may contain a savepoint or a change of the current schema. Those are made through
      * methods of the connection, so they do not count as statements.
      */
-    private boolean hasSavepointOrSchemaChange;
+    private boolean hasSavepointOrSchemaSwitch;
 
     /** The fences that guarded the thread when this transaction began. */
     private List<Fence> transactionFences = List.of();
@@ -82,7 +82,7 @@ final class TransactionGuard {
 
     /** Whether the open transaction contains anything that a commit or rollback would affect. */
     boolean hasUncommittedWork() throws SQLException {
-        return (hasTransactionBegun || hasSavepointOrSchemaChange) && !connection.getAutoCommit();
+        return (hasTransactionBegun || hasSavepointOrSchemaSwitch) && !connection.getAutoCommit();
     }
 
     /** Whether the application has begun a transaction, even an empty one. JPA may send nothing until the commit. */
@@ -98,7 +98,7 @@ final class TransactionGuard {
             }
             verifyTokensBeforeCommit();
         } else if (!on && wasOn && !currentFences.get().isEmpty()) {
-            session().validateApplicationTransaction();
+            session().requireCanFenceApplicationManagedTransaction();
         }
         connection.setAutoCommit(on);
         hasTransactionEndedSinceSetAutoCommit = false;
@@ -154,11 +154,11 @@ final class TransactionGuard {
      */
     void beforeSavepoint() throws SQLException {
         beforeUnwrap();
-        recordSavepointOrSchemaChange();
+        recordSavepointOrSchemaSwitch();
     }
 
-    void recordSavepointOrSchemaChange() {
-        hasSavepointOrSchemaChange = true;
+    void recordSavepointOrSchemaSwitch() {
+        hasSavepointOrSchemaSwitch = true;
     }
 
     void beforeIsolationChange() throws SQLException {
@@ -173,7 +173,7 @@ final class TransactionGuard {
     /**
      * Treats a write through an updatable ResultSet like a statement. Guarded work may not do it in auto-commit mode.
      */
-    void beforeRowChange() throws SQLException {
+    void beforeWriteThroughResultSet() throws SQLException {
         if (hasActiveFences() && connection.getAutoCommit()) {
             throw writeOutsideTransactionError(null);
         }
@@ -241,15 +241,15 @@ final class TransactionGuard {
             return;
         }
         if (isSetupOnly) {
-            isKnownWritable = false; // A setup statement may make the transaction read-only.
+            isExternalTransactionKnownWritable = false; // A setup statement may make the transaction read-only.
             return;
         }
         if (!isTransactionManagedByApplication && !isExternalTransactionValidated) {
-            session().validateExternalTransaction();
+            session().requireCanFenceExternallyManagedTransaction();
             isExternalTransactionValidated = true;
         }
-        if (!isTransactionManagedByApplication && (isKnownWritable || !session().isReadOnlyWithoutWrites())) {
-            isKnownWritable = true;
+        if (!isTransactionManagedByApplication && (isExternalTransactionKnownWritable || !session().isReadOnlyWithoutWrites())) {
+            isExternalTransactionKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagChecked) {
             // Only read-only transactions need a check for replica lag. Any other transaction has its token checked,
@@ -362,10 +362,10 @@ final class TransactionGuard {
 
     private void resetTransactionState() {
         hasTransactionBegun = false;
-        hasSavepointOrSchemaChange = false;
+        hasSavepointOrSchemaSwitch = false;
         hasTransactionEndedSinceSetAutoCommit = true;
         isReplicaLagChecked = false;
         isExternalTransactionValidated = false;
-        isKnownWritable = false;
+        isExternalTransactionKnownWritable = false;
     }
 }
