@@ -30,7 +30,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
 
     /** How long {@code SimpleLock.extend} waits for a lost key to be reacquired before it gives up. */
-    private static final Duration EXTEND_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration REACQUIRE_TIMEOUT_WHEN_EXTENDING = Duration.ofSeconds(10);
 
     private final Holdfast holdfast;
     private final String lockName;
@@ -119,7 +119,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
             // Compare the elapsed time too, because the expiry timer may fire late.
-            boolean isExtended = key.awaitHeld(EXTEND_TIMEOUT)
+            boolean isExtended = key.awaitHeld(REACQUIRE_TIMEOUT_WHEN_EXTENDING)
                     && heldDuration().compareTo(lockConfiguration.getLockAtMostFor()) < 0
                     && unlockedOrExtended.complete(null);
             if (isExtended) {

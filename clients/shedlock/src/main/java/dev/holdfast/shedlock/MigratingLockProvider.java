@@ -87,7 +87,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             LockException lost = new LockException("cannot lock " + terms.getName()
                     + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
             try {
-                releaseUnusedLock(previousLock.get(), terms);
+                releasePreviousLockOfSkippedTask(previousLock.get(), terms);
             } catch (RuntimeException e) {
                 lost.addSuppressed(e);
             }
@@ -108,7 +108,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
      * supported, because only an extension can clear its {@code lockAtLeastFor}.
      */
-    private static void releaseUnusedLock(SimpleLock previousLock, LockConfiguration config) {
+    private static void releasePreviousLockOfSkippedTask(SimpleLock previousLock, LockConfiguration config) {
         Optional<SimpleLock> extended;
         try {
             extended = previousLock.extend(config.getLockAtMostFor(), Duration.ZERO);

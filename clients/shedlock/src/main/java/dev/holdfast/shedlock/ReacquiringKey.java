@@ -135,17 +135,17 @@ final class ReacquiringKey {
     }
 
     private void reacquire(Lease lost) {
-        enforceMaxHold();
+        closeWhenMaxHoldHasPassed();
         try {
             if (retryUntilPresent(() -> Optional.of(lost.wasEndedByMaxHold()))) {
-                closeAtMaxHold();
+                warnOfMaxHoldAndClose();
                 return;
             }
             lost.close();
             Lease next = retryUntilPresent(() -> holdfast.acquire(lockName, key, ACQUIRE_TIMEOUT));
             if (trySetCurrentLease(next)) {
                 LOG.log(Level.INFO, "the lock of {0} is held again", key);
-                enforceMaxHold();
+                closeWhenMaxHoldHasPassed();
             } else {
                 next.close();
             }
@@ -180,18 +180,18 @@ final class ReacquiringKey {
      * Closes the key once {@code maxHold} has passed since the first acquisition. The limit is read again when the
      * timer fires, because it may have changed.
      */
-    private void enforceMaxHold() {
+    private void closeWhenMaxHoldHasPassed() {
         lease().maxHold().ifPresent(limit -> {
             long remainingNanos = TimeUnit.NANOSECONDS.convert(limit) - (System.nanoTime() - firstAcquiredAtNanos);
             if (remainingNanos > 0) {
-                scheduleUnlessClosed(remainingNanos, this::enforceMaxHold);
+                scheduleUnlessClosed(remainingNanos, this::closeWhenMaxHoldHasPassed);
             } else {
-                closeAtMaxHold();
+                warnOfMaxHoldAndClose();
             }
         });
     }
 
-    private void closeAtMaxHold() {
+    private void warnOfMaxHoldAndClose() {
         LOG.log(Level.WARNING, "{0} stays unlocked, because the maxHold of {1} has passed", key, lockName);
         close();
     }
