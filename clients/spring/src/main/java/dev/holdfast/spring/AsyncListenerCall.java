@@ -13,7 +13,7 @@ final class AsyncListenerCall implements Runnable {
      * How long the executor gets to start the call before the waiting thread runs it itself. This is short, because
      * after a lock is lost, the work has only a tenth of the lease duration to stop.
      */
-    private static final long START_TIMEOUT_MILLIS = 200;
+    private static final long MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS = 200;
 
     private final Runnable listener;
     private final long submittedAtNanos = System.nanoTime();
@@ -40,7 +40,7 @@ final class AsyncListenerCall implements Runnable {
      * with the very work that the listener is meant to stop.
      */
     void runHereUnlessExecutorStartsIt() {
-        await(runningOrCancellingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS));
+        await(runningOrCancellingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS));
         run();
     }
 

@@ -57,7 +57,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
                 if (StarterProperties.read(context.getEnvironment(), property).isPresent()) {
                     continue;
                 }
-                if (!property.equals(StarterProperties.URL)) {
+                if (!property.equals(StarterProperties.SIDECAR_URL_PROPERTY)) {
                     return ConditionOutcome.noMatch(property + " is not set");
                 }
                 if (!hasClientOrInMemoryLocksBean(context)) {

@@ -37,7 +37,7 @@ final class ElectionRunner implements SmartLifecycle {
     private volatile @Nullable Thread lastElectionThread;
 
     /** The thread that runs {@link TermListener#onRevoked}, or null. */
-    private volatile @Nullable Thread revocationThread;
+    private volatile @Nullable Thread onRevokedListenerThread;
 
     private volatile @Nullable LeaderTerm latestTerm;
 
@@ -81,7 +81,7 @@ final class ElectionRunner implements SmartLifecycle {
      * lease duration from the start of the election, or one period of the task. It waits even if another pod holds the
      * lock, because that pod hands over soon if its application has not started yet.
      */
-    void awaitFirstTerm(FirstRunTracker.FirstRun run) throws InterruptedException {
+    void delayFirstScheduledRunUntilLeader(FirstRunTracker.FirstRun run) throws InterruptedException {
         long waitStartNanos = System.nanoTime();
         if (waitStartNanos - startedAtNanos < run.initialDelay().toNanos()) {
             return; // Earlier than the task's initial delay, so the caller is not the scheduler.
@@ -143,7 +143,7 @@ final class ElectionRunner implements SmartLifecycle {
     private boolean isCalledFromListenerOrLeaderWork() {
         Thread current = Thread.currentThread();
         return current == lastElectionThread
-                || current == revocationThread
+                || current == onRevokedListenerThread
                 || listener.isRunningOnCurrentThread()
                 || latestTerm().filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent();
     }
@@ -217,7 +217,7 @@ final class ElectionRunner implements SmartLifecycle {
             // before the work has stopped.
             CompletableFuture<Void> revoked = CompletableFuture.runAsync(termListener::onRevoked, task -> {
                 Thread thread = new Thread(task, "holdfast-" + lockName + "-revoked");
-                revocationThread = thread;
+                onRevokedListenerThread = thread;
                 thread.start();
             });
             newTerm.endAndAwaitRuns();

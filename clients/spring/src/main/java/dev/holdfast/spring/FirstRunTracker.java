@@ -56,7 +56,7 @@ final class FirstRunTracker implements SmartInitializingSingleton {
      * Removes and returns the method's pending first run. The result is empty for later calls and for untracked
      * methods.
      */
-    Optional<FirstRun> takeFirstRun(Method method) {
+    Optional<FirstRun> removePendingFirstRun(Method method) {
         return Optional.ofNullable(pendingFirstRuns.remove(method));
     }
 
@@ -73,7 +73,7 @@ final class FirstRunTracker implements SmartInitializingSingleton {
         for (GuardedMethod guardedMethod : all) {
             for (Task task : tasks) {
                 if (invokesMethod(task, guardedMethod.method())) {
-                    firstRun(task).ifPresent(run -> addPendingFirstRun(guardedMethod.method(), run));
+                    firstRunTimingOf(task).ifPresent(run -> addPendingFirstRun(guardedMethod.method(), run));
                 }
             }
         }
@@ -89,7 +89,7 @@ final class FirstRunTracker implements SmartInitializingSingleton {
                 .anyMatch(each -> task.toString().equals(each.getName() + '.' + method.getName()));
     }
 
-    private static Optional<FirstRun> firstRun(Task task) {
+    private static Optional<FirstRun> firstRunTimingOf(Task task) {
         if (task instanceof IntervalTask repeated) {
             return Optional.of(new FirstRun(repeated.getInitialDelayDuration(), repeated.getIntervalDuration()));
         }

@@ -79,8 +79,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     private @Nullable Object invokeLeaderOnly(MethodInvocation invocation, GuardedMethod guardedMethod)
             throws Throwable {
         firstRunTracker
-                .takeFirstRun(guardedMethod.method())
-                .ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
+                .removePendingFirstRun(guardedMethod.method())
+                .ifPresent(run -> elections.delayFirstScheduledRunUntilLeader(guardedMethod.lockName(), run));
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
         if (term.filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent()) {
             // A call from within another @LeaderOnly method always runs. Otherwise a hand-over could make the outer
@@ -103,7 +103,7 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
         boolean refreshesJpaSessions = OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
         if (refreshesJpaSessions) {
-            OpenJpaSessions.prepareBeforeWaitingForKey(guardedMethod.method());
+            OpenJpaSessions.releaseConnectionsBeforeWaitingForKey(guardedMethod.method());
         }
         LockedCall locked = new LockedCall(invocation, refreshesJpaSessions);
         try {

@@ -61,7 +61,7 @@ record GuardedMethod(Method method, String lockName, Optional<KeyExpression> key
                 }
                 return new GuardedMethod(
                         method,
-                        resolveLockName(locked.lock(), StarterProperties.LOCK, environment),
+                        resolveLockName(locked.lock(), StarterProperties.MUTEX_LOCK_NAME_PROPERTY, environment),
                         Optional.of(new KeyExpression(environment.resolveRequiredPlaceholders(locked.key()), method)),
                         parseWaitFor(environment.resolveRequiredPlaceholders(locked.waitFor())));
             }
@@ -73,7 +73,7 @@ record GuardedMethod(Method method, String lockName, Optional<KeyExpression> key
             String name = leader == null ? "" : leader.value();
             return new GuardedMethod(
                     method,
-                    resolveLockName(name, StarterProperties.LEADER, environment),
+                    resolveLockName(name, StarterProperties.LEADER_LOCK_NAME_PROPERTY, environment),
                     Optional.empty(),
                     Duration.ZERO);
         } catch (IllegalArgumentException e) {

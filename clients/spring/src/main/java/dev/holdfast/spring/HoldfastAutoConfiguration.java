@@ -51,14 +51,14 @@ public class HoldfastAutoConfiguration {
     }
 
     @Bean
-    @ConditionalOnSettings(StarterProperties.URL)
+    @ConditionalOnSettings(StarterProperties.SIDECAR_URL_PROPERTY)
     @ConditionalOnMissingBean
     @Nullable
     Holdfast holdfast(Environment environment, ObjectProvider<InMemoryLocks> inMemory) {
         InMemoryLocks locks = inMemory.getIfAvailable();
         return locks != null
                 ? locks.pod()
-                : StarterProperties.read(environment, StarterProperties.URL)
+                : StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY)
                         .map(url -> Holdfast.connect(URI.create(url)))
                         .orElse(null);
     }
@@ -103,7 +103,7 @@ public class HoldfastAutoConfiguration {
      */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockProvider.class)
-    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.SHEDLOCK})
+    @ConditionalOnSettings({StarterProperties.SIDECAR_URL_PROPERTY, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY})
     static class ShedLockBeans {
 
         @Bean
@@ -111,7 +111,7 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockProvider holdfastLockProvider(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.SHEDLOCK);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockProvider(holdfast, lock.get());
         }
     }
@@ -119,7 +119,7 @@ public class HoldfastAutoConfiguration {
     /** Adds Holdfast's lock to the application's providers if {@code holdfast.shedlock-migration} names a DistributedLock of mode Mutex. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockProvider.class)
-    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.SHEDLOCK_MIGRATION})
+    @ConditionalOnSettings({StarterProperties.SIDECAR_URL_PROPERTY, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY})
     static class ShedLockMigrationBeans {
 
         @Bean
@@ -131,7 +131,7 @@ public class HoldfastAutoConfiguration {
     /** Creates a LockRegistry if {@code holdfast.lock} names a DistributedLock of mode Mutex. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.LOCK})
+    @ConditionalOnSettings({StarterProperties.SIDECAR_URL_PROPERTY, StarterProperties.MUTEX_LOCK_NAME_PROPERTY})
     @ImportRuntimeHints(DistributedLockAdapter.ProxyRuntimeHints.class)
     static class LockBeans {
 
@@ -140,7 +140,7 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockRegistry holdfastLockRegistry(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LOCK);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.MUTEX_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockRegistry(holdfast, lock.get());
         }
     }
@@ -148,7 +148,7 @@ public class HoldfastAutoConfiguration {
     /** Publishes leadership events if {@code holdfast.leader} names a DistributedLock of mode Leader. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.LEADER})
+    @ConditionalOnSettings({StarterProperties.SIDECAR_URL_PROPERTY, StarterProperties.LEADER_LOCK_NAME_PROPERTY})
     static class ElectionBeans {
 
         @Bean
@@ -158,7 +158,7 @@ public class HoldfastAutoConfiguration {
                 @Autowired(required = false) @Nullable Holdfast holdfast,
                 Environment environment,
                 ApplicationEventPublisher events) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LEADER);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LEADER_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty()
                     ? null
                     : new HoldfastLeaderInitiator(holdfast, lock.get(), events);
@@ -171,7 +171,7 @@ public class HoldfastAutoConfiguration {
      */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-    @ConditionalOnSettings(StarterProperties.URL)
+    @ConditionalOnSettings(StarterProperties.SIDECAR_URL_PROPERTY)
     @Conditional(HealthIsEnabled.class)
     static class HealthOfBoot3 {
 
@@ -205,7 +205,7 @@ public class HoldfastAutoConfiguration {
      */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
-    @ConditionalOnSettings(StarterProperties.URL)
+    @ConditionalOnSettings(StarterProperties.SIDECAR_URL_PROPERTY)
     @Conditional(HealthIsEnabled.class)
     static class HealthOfBoot4 {
 

@@ -43,10 +43,10 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
                     name);
         }
         List<String> named = Stream.of(
-                        StarterProperties.LEADER,
-                        StarterProperties.LOCK,
-                        StarterProperties.SHEDLOCK,
-                        StarterProperties.SHEDLOCK_MIGRATION)
+                        StarterProperties.LEADER_LOCK_NAME_PROPERTY,
+                        StarterProperties.MUTEX_LOCK_NAME_PROPERTY,
+                        StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY,
+                        StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
                 .filter(this::isPropertySet)
                 .toList();
         if (named.isEmpty() || StarterProperties.isExplicitlyDisabled(applicationContext.getEnvironment())) {
@@ -63,9 +63,9 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
         }
         // An unused property causes a warning and not an error, because the application may read these properties
         // itself.
-        boolean isUnused = (isPropertySet(StarterProperties.LEADER)
+        boolean isUnused = (isPropertySet(StarterProperties.LEADER_LOCK_NAME_PROPERTY)
                         && elections.lockNames().isEmpty())
-                || (isPropertySet(StarterProperties.LOCK)
+                || (isPropertySet(StarterProperties.MUTEX_LOCK_NAME_PROPERTY)
                         && guardedMethodRegistry.mutexLockNames().isEmpty());
         if (isUnused && !ClassUtils.isPresent(LOCK_REGISTRY_CLASS_NAME, applicationContext.getClassLoader())) {
             LOG.log(
@@ -73,20 +73,20 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
                     "holdfast.leader and holdfast.lock give no events and no LockRegistry;"
                             + " add spring-boot-starter-integration");
         }
-        if (isPropertySet(StarterProperties.SHEDLOCK_MIGRATION)) {
+        if (isPropertySet(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)) {
             if (!applicationContext.containsBean("holdfastShedLockMigration")) {
                 LOG.log(
                         Level.WARNING,
                         "the starter ignores {0}; add shedlock-spring",
-                        StarterProperties.SHEDLOCK_MIGRATION);
+                        StarterProperties.SHEDLOCK_MIGRATION_PROPERTY);
             }
-        } else if (isPropertySet(StarterProperties.SHEDLOCK)
+        } else if (isPropertySet(StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY)
                 && !applicationContext.containsBean("holdfastLockProvider")) {
             LOG.log(
                     Level.WARNING,
                     "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean. To switch"
                             + " from that bean in a rolling update, first set holdfast.shedlock-migration instead",
-                    StarterProperties.SHEDLOCK);
+                    StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
         }
     }
 

@@ -47,14 +47,14 @@ final class JoinedElections implements SmartLifecycle {
     }
 
     /**
-     * Calls {@link ElectionRunner#awaitFirstTerm} for the lock's election. If interrupted, returns with the interrupt
+     * Calls {@link ElectionRunner#delayFirstScheduledRunUntilLeader} for the lock's election. If interrupted, returns with the interrupt
      * status set.
      */
-    void awaitFirstTerm(String lock, FirstRunTracker.FirstRun run) {
+    void delayFirstScheduledRunUntilLeader(String lock, FirstRunTracker.FirstRun run) {
         ElectionRunner election = runnersByLock.get(lock);
         try {
             if (election != null) {
-                election.awaitFirstTerm(run);
+                election.delayFirstScheduledRunUntilLeader(run);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -24,7 +24,7 @@ final class KeyExpression {
      * Matches the default {@code toString} of an object or array, such as {@code com.example.Order@1b6d3586}, anywhere
      * in a key.
      */
-    private static final Pattern DEFAULT_TO_STRING = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
+    private static final Pattern DEFAULT_OBJECT_TO_STRING_PATTERN = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
 
     private final ParameterNameDiscoverer parameterNameDiscoverer = new DefaultParameterNameDiscoverer();
     private final Method method;
@@ -42,14 +42,14 @@ final class KeyExpression {
         } catch (ParseException | IllegalStateException e) {
             throw new IllegalArgumentException("the key " + text + " is no SpEL; write #id or 'order-' + #id", e);
         }
-        validateReferences(expression.getAST());
+        requireOnlyParameterReferences(expression.getAST());
     }
 
     /**
      * Rejects references to anything but the method's parameters. SpEL evaluates an unknown variable as null, which
      * would give all calls the same key.
      */
-    private void validateReferences(SpelNode node) {
+    private void requireOnlyParameterReferences(SpelNode node) {
         String text = node.toStringAST();
         if (node instanceof PropertyOrFieldReference) {
             throw new IllegalArgumentException("the key has the word " + text + "; write #" + text
@@ -65,7 +65,7 @@ final class KeyExpression {
         }
         // In a.b.c, only a must be a parameter. The other parts are its properties.
         for (int i = 0; i < (node instanceof CompoundExpression ? 1 : node.getChildCount()); i++) {
-            validateReferences(node.getChild(i));
+            requireOnlyParameterReferences(node.getChild(i));
         }
     }
 
@@ -92,7 +92,7 @@ final class KeyExpression {
             throw new IllegalArgumentException(problem + " has several values; call Holdfast.withKeys");
         }
         String text = value.toString();
-        if (DEFAULT_TO_STRING.matcher(text).find()) {
+        if (DEFAULT_OBJECT_TO_STRING_PATTERN.matcher(text).find()) {
             throw new IllegalArgumentException(problem + " has an object with no toString of its own; use its id");
         }
         return text;

@@ -24,11 +24,11 @@ final class LeaderTerm {
      */
     private static final Duration MIN_LEADERSHIP_AFTER_RUN_START = Duration.ofMillis(500);
 
-    private static final long POLL_INTERVAL_MILLIS = 20;
+    private static final long ACTIVE_RUNS_CHECK_INTERVAL_MILLIS = 20;
 
     final Lease lease;
     private final Leader leader;
-    private final Consumer<Method> onLongRun;
+    private final Consumer<Method> onRunExceedingHandOverTimeout;
     private final CountDownLatch termEndedLatch = new CountDownLatch(1);
     private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
     private final Set<Thread> interruptedThreads = new HashSet<>();
@@ -44,12 +44,12 @@ final class LeaderTerm {
     /**
      * Creates a term for a newly acquired lease.
      *
-     * @param onLongRun called repeatedly for each method that has been running longer than the hand-over timeout
+     * @param onRunExceedingHandOverTimeout called repeatedly for each method that has been running longer than the hand-over timeout
      */
-    LeaderTerm(Lease lease, Leader leader, Consumer<Method> onLongRun) {
+    LeaderTerm(Lease lease, Leader leader, Consumer<Method> onRunExceedingHandOverTimeout) {
         this.lease = lease;
         this.leader = leader;
-        this.onLongRun = onLongRun;
+        this.onRunExceedingHandOverTimeout = onRunExceedingHandOverTimeout;
     }
 
     Duration handOverTimeout() {
@@ -77,7 +77,7 @@ final class LeaderTerm {
         runsByThread.values().stream()
                 .filter(run -> exceedsHandOverTimeout(run.startNanos()))
                 .map(ActiveRun::method)
-                .forEach(onLongRun);
+                .forEach(onRunExceedingHandOverTimeout);
     }
 
     private boolean exceedsHandOverTimeout(long startNanos) {
@@ -124,7 +124,7 @@ final class LeaderTerm {
                 runsByThread.keySet().stream().filter(interruptedThreads::add).forEach(Thread::interrupt);
             }
             try {
-                wait(POLL_INTERVAL_MILLIS);
+                wait(ACTIVE_RUNS_CHECK_INTERVAL_MILLIS);
             } catch (InterruptedException e) {
                 // Keep waiting, because returning would let the next pod lead. If the interrupt was meant to stop the
                 // election, ElectionRunner repeats it.

@@ -21,9 +21,9 @@ final class OpenJpaSessions {
 
     /**
      * The key of a thread-bound marker, which means that this thread's entities will be refreshed once the lock is
-     * acquired. It is bound from {@link #prepareBeforeWaitingForKey} to {@link #clearRefreshPending}.
+     * acquired. It is bound from {@link #releaseConnectionsBeforeWaitingForKey} to {@link #clearRefreshPending}.
      */
-    private static final String REFRESH_PENDING_KEY = OpenJpaSessions.class.getName();
+    private static final String ENTITY_REFRESH_PENDING_MARKER_KEY = OpenJpaSessions.class.getName();
 
     private OpenJpaSessions() {}
 
@@ -52,7 +52,7 @@ final class OpenJpaSessions {
 
     /** Whether this thread has a Hibernate session with loaded entities, and no refresh is pending for them. */
     static boolean haveStaleEntities() {
-        return !TransactionSynchronizationManager.hasResource(REFRESH_PENDING_KEY)
+        return !TransactionSynchronizationManager.hasResource(ENTITY_REFRESH_PENDING_MARKER_KEY)
                 && threadEntityManagers().stream()
                         .anyMatch(each ->
                                 isHibernate(each) && !managedEntitiesOf(each).isEmpty());
@@ -65,7 +65,7 @@ final class OpenJpaSessions {
      * @throws IllegalStateException if {@link #refreshEntities} would lose unsaved changes, or the JPA provider is not
      *     Hibernate
      */
-    static void prepareBeforeWaitingForKey(Method method) {
+    static void releaseConnectionsBeforeWaitingForKey(Method method) {
         for (EntityManager entityManager : threadEntityManagers()) {
             if (!isHibernate(entityManager)) {
                 throw GuardedMethod.cannotGuardError(
@@ -81,11 +81,11 @@ final class OpenJpaSessions {
             }
             session.getJdbcCoordinator().getLogicalConnection().manualDisconnect(); // The session reconnects on demand.
         }
-        TransactionSynchronizationManager.bindResource(REFRESH_PENDING_KEY, true);
+        TransactionSynchronizationManager.bindResource(ENTITY_REFRESH_PENDING_MARKER_KEY, true);
     }
 
     static void clearRefreshPending() {
-        TransactionSynchronizationManager.unbindResourceIfPossible(REFRESH_PENDING_KEY);
+        TransactionSynchronizationManager.unbindResourceIfPossible(ENTITY_REFRESH_PENDING_MARKER_KEY);
     }
 
     /**

@@ -106,34 +106,34 @@ final class SelfInvocationDetector extends ClassVisitor {
     private final class CallerMethodVisitor extends MethodVisitor {
 
         private final String callerMethodName;
-        private final List<GuardedMethod> callerAsGuardedMethod;
+        private final List<GuardedMethod> guardedMethodsMatchingCaller;
         private final List<GuardedMethod> calledGuardedMethods = new ArrayList<>();
         private boolean usesOtherInstanceOfClass;
 
         CallerMethodVisitor(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
             this.callerMethodName = name;
-            this.callerAsGuardedMethod = guardedMethodsMatching(name, descriptor);
-            checkForOtherInstance(descriptor);
+            this.guardedMethodsMatchingCaller = guardedMethodsMatching(name, descriptor);
+            recordIfDescriptorMentionsScannedClass(descriptor);
         }
 
-        private void checkForOtherInstance(String descriptor) {
+        private void recordIfDescriptorMentionsScannedClass(String descriptor) {
             usesOtherInstanceOfClass |= descriptor.contains('L' + scannedClassInternalName + ';');
         }
 
         @Override
         public void visitFieldInsn(int opcode, String of, String field, String descriptor) {
-            checkForOtherInstance(descriptor);
+            recordIfDescriptorMentionsScannedClass(descriptor);
         }
 
         @Override
         public void visitTypeInsn(int opcode, String type) {
-            checkForOtherInstance('L' + type + ';');
+            recordIfDescriptorMentionsScannedClass('L' + type + ';');
         }
 
         @Override
         public void visitMethodInsn(int opcode, String of, String method, String descriptor, boolean isInterface) {
-            checkForOtherInstance(Type.getReturnType(descriptor).getDescriptor());
+            recordIfDescriptorMentionsScannedClass(Type.getReturnType(descriptor).getDescriptor());
             if (of.equals(scannedClassInternalName)) {
                 calledGuardedMethods.addAll(guardedMethodsMatching(method, descriptor));
             }
@@ -157,7 +157,7 @@ final class SelfInvocationDetector extends ClassVisitor {
         public void visitEnd() {
             for (GuardedMethod guardedMethod : calledGuardedMethods) {
                 boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
-                        && callerAsGuardedMethod.stream()
+                        && guardedMethodsMatchingCaller.stream()
                                 .anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
                 if (!usesOtherInstanceOfClass && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(

@@ -50,8 +50,8 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         if (holdfastProvider().isEmpty()) {
             return;
         }
-        Optional<String> finalLock = readProperty(StarterProperties.SHEDLOCK);
-        if (finalLock.isPresent() && !finalLock.equals(readProperty(StarterProperties.SHEDLOCK_MIGRATION))) {
+        Optional<String> finalLock = readProperty(StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
+        if (finalLock.isPresent() && !finalLock.equals(readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY))) {
             throw new IllegalStateException(
                     "holdfast.shedlock and holdfast.shedlock-migration name different locks; name the same lock in both steps");
         }
@@ -80,7 +80,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      * Spring AOT build always includes this bean.
      */
     private Optional<HoldfastLockProvider> holdfastProvider() {
-        return readProperty(StarterProperties.SHEDLOCK_MIGRATION)
+        return readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
                 .flatMap(lock -> Optional.ofNullable(applicationContext
                                 .getBeanProvider(Holdfast.class)
                                 .getIfAvailable())

@@ -12,11 +12,11 @@ import org.springframework.core.env.Environment;
 /** The names of the starter's configuration properties, and the rules for reading them. */
 final class StarterProperties {
 
-    static final String URL = "holdfast.url";
-    static final String LEADER = "holdfast.leader";
-    static final String LOCK = "holdfast.lock";
-    static final String SHEDLOCK = "holdfast.shedlock";
-    static final String SHEDLOCK_MIGRATION = "holdfast.shedlock-migration";
+    static final String SIDECAR_URL_PROPERTY = "holdfast.url";
+    static final String LEADER_LOCK_NAME_PROPERTY = "holdfast.leader";
+    static final String MUTEX_LOCK_NAME_PROPERTY = "holdfast.lock";
+    static final String SHEDLOCK_LOCK_NAME_PROPERTY = "holdfast.shedlock";
+    static final String SHEDLOCK_MIGRATION_PROPERTY = "holdfast.shedlock-migration";
 
     private StarterProperties() {}
 
@@ -33,7 +33,7 @@ final class StarterProperties {
                         ? Stream.of(listed.getPropertyNames())
                         : Stream.empty())
                 .filter(name -> name.startsWith("holdfast.")
-                        && !List.of(URL, LEADER, LOCK, SHEDLOCK, SHEDLOCK_MIGRATION)
+                        && !List.of(SIDECAR_URL_PROPERTY, LEADER_LOCK_NAME_PROPERTY, MUTEX_LOCK_NAME_PROPERTY, SHEDLOCK_LOCK_NAME_PROPERTY, SHEDLOCK_MIGRATION_PROPERTY)
                                 .contains(name))
                 .distinct()
                 .toList();
@@ -44,12 +44,12 @@ final class StarterProperties {
      * one and that property is not {@code false}. A sidecar client that the application declares itself is not enough.
      */
     static boolean isStarterEnabled(Environment environment, @Nullable Holdfast holdfast) {
-        return read(environment, URL).isPresent()
+        return read(environment, SIDECAR_URL_PROPERTY).isPresent()
                 || (holdfast != null && holdfast.isInMemory() && !isExplicitlyDisabled(environment));
     }
 
     static boolean isExplicitlyDisabled(Environment environment) {
-        return environment.getProperty(URL, "").strip().equalsIgnoreCase("false");
+        return environment.getProperty(SIDECAR_URL_PROPERTY, "").strip().equalsIgnoreCase("false");
     }
 
     /** Returns a property's value, or empty if it is absent, blank or {@code false}, which disables its beans. */
