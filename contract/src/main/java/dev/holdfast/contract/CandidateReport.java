@@ -39,19 +39,19 @@ public record CandidateReport(Cause cause, String message) {
 
         private final String conditionReason;
         private final String messagePrefixCode;
-        private final String legacyPhrase;
+        private final String legacyMessagePhrase;
 
         /**
          * Defines how a cause is written in a pod condition.
          *
          * @param code the machine-readable prefix of the message; empty if the reason alone identifies the cause
-         * @param legacyPhrase the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
+         * @param legacyMessagePhrase the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
          *     those versions search for it, so messages must still contain it
          */
-        Cause(String reason, String code, String legacyPhrase) {
+        Cause(String reason, String code, String legacyMessagePhrase) {
             this.conditionReason = reason;
             this.messagePrefixCode = code;
-            this.legacyPhrase = legacyPhrase;
+            this.legacyMessagePhrase = legacyMessagePhrase;
         }
 
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
@@ -61,7 +61,7 @@ public record CandidateReport(Cause cause, String message) {
             // format 0) write the reason NotHeld for every cause.
             Optional<Cause> byMessage = found.find()
                     ? findFirst(cause -> cause.messagePrefixCode.equals(found.group(1)))
-                    : findFirst(cause -> !cause.legacyPhrase.isEmpty() && text.contains(cause.legacyPhrase));
+                    : findFirst(cause -> !cause.legacyMessagePhrase.isEmpty() && text.contains(cause.legacyMessagePhrase));
             return byMessage.or(() ->
                     findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
         }

@@ -28,7 +28,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     /** The maximum message length in characters. Operators ignore anything beyond it. */
     public static final int LONGEST = 160;
 
-    private static final Pattern NEXT_SHARDS_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
+    private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
 
     /**
      * Facts about a pod that the condition's reason does not show, in the order in which they are written. Add new
@@ -127,7 +127,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     public static ConditionMessage parse(@Nullable String text) {
         String rest = Objects.requireNonNullElse(text, "");
         int nextShards = 0;
-        Matcher confirmation = NEXT_SHARDS_PATTERN.matcher(rest);
+        Matcher confirmation = READY_FOR_SHARD_COUNT_PATTERN.matcher(rest);
         if (confirmation.lookingAt()) {
             nextShards = Integer.parseInt(confirmation.group(1));
             rest = rest.substring(confirmation.end());
