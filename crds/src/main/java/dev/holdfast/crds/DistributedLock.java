@@ -63,10 +63,10 @@ public class DistributedLock extends CustomResource<DistributedLockSpec, Distrib
      * The CRD's default for {@code status.observedGeneration}. Without a default status, Helm and Flux would treat a
      * new lock as ready.
      */
-    static final long NOT_OBSERVED = -1;
+    static final long UNSET_OBSERVED_GENERATION = -1;
 
     private static final DistributedLockStatus DEFAULT_STATUS =
-            new DistributedLockStatus(List.of(), null, null, null, 0, 0, NOT_OBSERVED);
+            new DistributedLockStatus(List.of(), null, null, null, 0, 0, UNSET_OBSERVED_GENERATION);
 
     /** Stores the CRD's default status as null, so that a lock has no status until the operator has written one. */
     @Override

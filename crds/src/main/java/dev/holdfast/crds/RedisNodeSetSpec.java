@@ -182,7 +182,7 @@ public record RedisNodeSetSpec(
      * A CEL suffix that limits a quantity's digits and exponent. It is checked first, because
      * {@code isQuantity('1e-999999999')} keeps the API server busy for minutes.
      */
-    private static final String QUANTITY_SIZE_CHECK_CEL =
+    private static final String QUANTITY_DIGIT_LIMIT_CEL_SUFFIX =
             ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
 
     /** The default number of Redis nodes. */
@@ -304,7 +304,7 @@ public record RedisNodeSetSpec(
             @Required
             @Size(min = 1, max = 20)
             @ValidationRule(
-                    value = "self" + QUANTITY_SIZE_CHECK_CEL + " && isQuantity(self)",
+                    value = "self" + QUANTITY_DIGIT_LIMIT_CEL_SUFFIX + " && isQuantity(self)",
                     message = "size is an amount of bytes, such as 1Gi")
             String size,
 
@@ -336,7 +336,7 @@ public record RedisNodeSetSpec(
                     message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> limits) {
         private static final String VALID_QUANTITIES_RULE =
-                "self.all(name, self[name]" + QUANTITY_SIZE_CHECK_CEL + " && isQuantity(self[name]))";
+                "self.all(name, self[name]" + QUANTITY_DIGIT_LIMIT_CEL_SUFFIX + " && isQuantity(self[name]))";
 
         public static final Resources NONE = new Resources(Map.of(), Map.of());
 
@@ -435,31 +435,31 @@ public record RedisNodeSetSpec(
                     message =
                             "endpoints never changes, because running sidecars stay on the old Redis nodes; make a new node set")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.contains('://'))",
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "!e.contains('://'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port, without redis://; instead of rediss://, set external.tls to Enabled")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.contains('@'))",
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "!e.contains('@'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port; user and password belong in the Secret that credentialsSecret names")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.matches('[,;]'))",
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "!e.matches('[,;]'))",
                     optionalOldSelf = true,
                     message = "write one host:port in each entry of the list, without commas, semicolons and options")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.matches('[[:space:]]'))",
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "!e.matches('[[:space:]]'))",
                     optionalOldSelf = true,
                     message = "write one host:port in each entry of the list, without spaces and line breaks")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "e.matches('://|[@,;[:space:]]') || e.matches(r'^("
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "e.matches('://|[@,;[:space:]]') || e.matches(r'^("
                             + HOST_REGEX + "):" + PORT_REGEX + "$'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port, such as redis-a.example.com:6379 or [fd00::1]:6379, with a port from 1 to 65535 and no database")
             @ValidationRule(
-                    value = EACH_ENDPOINT_ON_CREATE_CEL + "self.exists_one(other, other == e))",
+                    value = CREATE_ONLY_ENDPOINT_RULE_PREFIX + "self.exists_one(other, other == e))",
                     optionalOldSelf = true,
                     message = "an endpoint is listed twice; each Redis node must be a separate server")
             List<String> endpoints,
@@ -520,7 +520,7 @@ public record RedisNodeSetSpec(
          * The start of a CEL rule that checks each endpoint {@code e}, but only on creation. The endpoints are
          * immutable, so an existing set with an invalid one could otherwise never be edited again.
          */
-        private static final String EACH_ENDPOINT_ON_CREATE_CEL = "oldSelf.hasValue() || self.all(e, ";
+        private static final String CREATE_ONLY_ENDPOINT_RULE_PREFIX = "oldSelf.hasValue() || self.all(e, ";
 
         /** The regular expression for a host name, an IPv4 address, or an IPv6 address with or without brackets. */
         static final String HOST_REGEX =

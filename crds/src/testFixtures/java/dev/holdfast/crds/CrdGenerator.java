@@ -78,7 +78,7 @@ final class CrdGenerator {
                             .forEach(version -> property(version.getSchema().getOpenAPIV3Schema(), "status")
                                     .setDefault(JsonNodeFactory.instance
                                             .objectNode()
-                                            .put("observedGeneration", DistributedLock.NOT_OBSERVED)));
+                                            .put("observedGeneration", DistributedLock.UNSET_OBSERVED_GENERATION)));
                 }
                 String name = crd.getMetadata().getName() + "-v1.yml";
                 files.put(name, HEADER + Serialization.asYaml(crd));
