@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 record ConsoleOutput(PrintStream out, boolean isTerminal, boolean usesColor, boolean supportsUnicode, int columns) {
     private static final int DEFAULT_COLUMNS = 100;
     /** The minimum terminal width at which a step and its outcome are printed on the same line. */
-    private static final int MIN_COLUMNS_FOR_INLINE_OUTCOME = 78;
+    private static final int MIN_COLUMNS_FOR_STEP_AND_OUTCOME_ON_ONE_LINE = 78;
 
     /**
      * Creates the output for this process. The launcher script passes in system properties whether standard output is a
@@ -35,7 +35,7 @@ record ConsoleOutput(PrintStream out, boolean isTerminal, boolean usesColor, boo
     /** Prints the name of a step that is starting. {@link #printSuccess} or {@link #printFailure} then prints its outcome. */
     void printStep(String what) {
         print(
-                columns < MIN_COLUMNS_FOR_INLINE_OUTCOME
+                columns < MIN_COLUMNS_FOR_STEP_AND_OUTCOME_ON_ONE_LINE
                         ? "  " + bold(what) + "\n    "
                         : "  " + bold(what) + " ".repeat(Math.max(1, 24 - what.length())));
     }

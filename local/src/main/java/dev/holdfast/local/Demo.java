@@ -18,7 +18,7 @@ final class Demo {
      * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A failover usually needs only
      * about 100 ms of it.
      */
-    private static final Duration FAILOVER_TOLERANCE = Duration.ofMillis(500);
+    private static final Duration MAX_FAILOVER_TIME_BEYOND_LEASE = Duration.ofMillis(500);
 
     private static final Duration MAX_HAND_OVER_TIME = Duration.ofMillis(500);
     private static final int MEASURED_HAND_OVER_COUNT = 3;
@@ -104,7 +104,7 @@ final class Demo {
      */
     private Sample measureHandOver(Sample holder) throws LauncherException {
         consoleOutput.printStep("resign, median of " + MEASURED_HAND_OVER_COUNT);
-        warmUpFollowers(holder);
+        warmUpFollowerResignEndpoints(holder);
         monitor.setFastPolling(true);
         var times = new ArrayList<Duration>();
         var last = holder;
@@ -118,7 +118,7 @@ final class Demo {
             }
             var next =
                     monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, isHeldByOtherPodThan(last));
-            requireHigherAcceptedToken(last, next);
+            requireFencedWriteWithHigherToken(last, next);
             times.add(durationBetween(resignedAt, next.receivedAtNanos()));
             last = next;
             RestartableProcess.sleep(POST_RESIGN_DELAY);
@@ -208,7 +208,7 @@ final class Demo {
      * Warms up each follower with a resign request, which it rejects. The first POST in a JVM loads classes, and that
      * must not be part of the measured hand-over time.
      */
-    private void warmUpFollowers(Sample holder) {
+    private void warmUpFollowerResignEndpoints(Sample holder) {
         for (var pod : cluster.pods()) {
             if (!pod.name().equals(holder.pod())) {
                 try {
@@ -235,10 +235,10 @@ final class Demo {
         var faultAtNanos = System.nanoTime();
         monitor.recordKillOrFreeze(holder.pod(), faultAtNanos);
         fault.inject();
-        var limit = leaseDuration.plus(FAILOVER_TOLERANCE);
+        var limit = leaseDuration.plus(MAX_FAILOVER_TIME_BEYOND_LEASE);
         var next = monitor.awaitSample("a take-over", firstSampleIndex, limit, isHeldByOtherPodThan(holder));
         monitor.setFastPolling(false);
-        requireHigherAcceptedToken(holder, next);
+        requireFencedWriteWithHigherToken(holder, next);
         checkAndPrintTakeoverTime(next, durationBetween(faultAtNanos, next.receivedAtNanos()), limit);
         return next;
     }
@@ -255,7 +255,7 @@ final class Demo {
         return sample -> sample.held() && !sample.pod().equals(holder.pod());
     }
 
-    private void requireHigherAcceptedToken(Sample before, Sample next) throws LauncherException {
+    private void requireFencedWriteWithHigherToken(Sample before, Sample next) throws LauncherException {
         requireFencedWriteSucceeds(next);
         require(next.token() > before.token(), "token " + next.token() + " is not above " + before.token());
     }

@@ -132,16 +132,16 @@ final class LockDiagnosis {
     private PodVerdict diagnosePod(ObservedPod pod) {
         var response = pod.response();
         if (isShardsMode() && !shardOwners.shardsOf(pod.name()).isEmpty()) {
-            return podVerdict(pod, HOLDS, ShardOwners.describeShards(shardOwners.shardsOf(pod.name())));
+            return newPodVerdict(pod, HOLDS, ShardOwners.describeShards(shardOwners.shardsOf(pod.name())));
         }
         if (!pod.isRunning()) {
-            return podVerdict(pod, CANNOT, "its sidecar has not started");
+            return newPodVerdict(pod, CANNOT, "its sidecar has not started");
         }
         if (spec.mode() == Mode.Mutex) {
-            return podVerdict(pod, READY, "acquires keys on demand");
+            return newPodVerdict(pod, READY, "acquires keys on demand");
         }
         if (response == null) {
-            return podVerdict(pod, CANNOT, "its sidecar does not answer");
+            return newPodVerdict(pod, CANNOT, "its sidecar does not answer");
         }
         if (response.fencingToken() == null) {
             return diagnoseNonHolder(pod, response);
@@ -149,30 +149,30 @@ final class LockDiagnosis {
         return termHistory.currentTerms().stream()
                 .filter(term -> term.pod().equals(pod.name()))
                 .findAny()
-                .map(term -> podVerdict(pod, HOLDS, "for " + formatTimeSpan(term.since())))
-                .orElseGet(() -> podVerdict(
+                .map(term -> newPodVerdict(pod, HOLDS, "for " + formatTimeSpan(term.since())))
+                .orElseGet(() -> newPodVerdict(
                         pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
     }
 
     private PodVerdict diagnoseNonHolder(ObservedPod pod, LockStateResponse response) {
         if (response.isStopping()) {
-            return podVerdict(pod, ENDED, "its sidecar stops");
+            return newPodVerdict(pod, ENDED, "its sidecar stops");
         }
         if (!response.isStandingBy()) {
             var report = CandidateReport.noQuorum(response.nodesReachable(), redisNodeCount, redisNodeCount / 2 + 1);
-            return podVerdict(pod, CANNOT, report.message());
+            return newPodVerdict(pod, CANNOT, report.message());
         }
         if (spec.suspends()) {
             // A local lock's spec never changes, so it has been paused from the start, and no sidecar has tried to
             // acquire it.
-            return podVerdict(pod, PAUSED, "the lock is paused");
+            return newPodVerdict(pod, PAUSED, "the lock is paused");
         }
         if (isShardsMode()) {
             // The API does not report whether a pod has asked for shards. A pod that has asked gets a shard within
             // seconds, unless there are more pods than shards. So otherwise, a pod without a shard has not asked.
             return shardOwners.hasDistinctOwnerPerShard()
-                    ? podVerdict(pod, READY, "takes part, and has no shard")
-                    : podVerdict(
+                    ? newPodVerdict(pod, READY, "takes part, and has no shard")
+                    : newPodVerdict(
                             pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
         // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
@@ -180,12 +180,12 @@ final class LockDiagnosis {
         var health = spec.appHealth();
         if (health != null && termHistory.currentTerms().isEmpty() && hasBeenAcquirableFor(Duration.ZERO)) {
             var check = health.httpGet();
-            return podVerdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
+            return newPodVerdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
         }
-        return podVerdict(pod, READY, "can take over");
+        return newPodVerdict(pod, READY, "can take over");
     }
 
-    private PodVerdict podVerdict(ObservedPod pod, PodState state, String why) {
+    private PodVerdict newPodVerdict(ObservedPod pod, PodState state, String why) {
         var api = pod.api();
         return new PodVerdict(
                 pod.name(),
@@ -241,14 +241,14 @@ final class LockDiagnosis {
         int empty = spec.holders() - podsInState(HOLDS).size();
         return spec.holders() > 1 && empty > 0
                 ? needsAttentionVerdict(
-                        empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeMostCommonProblem())
+                        empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeTopReasonPodsCannotHoldLock())
                 : healthyVerdict("no other pod can take over: "
                         + podsInState(CANNOT).getFirst().why());
     }
 
     private LockVerdict diagnoseFullyOwnedShards() {
         if (!podsInState(CANNOT).isEmpty()) {
-            return healthyVerdict("all shards have an owner; " + describeMostCommonProblem());
+            return healthyVerdict("all shards have an owner; " + describeTopReasonPodsCannotHoldLock());
         }
         int asking = podsInState(HOLDS).size() + podsInState(READY).size();
         return healthyVerdict(
@@ -270,17 +270,17 @@ final class LockDiagnosis {
         return needsAttentionVerdict(messagePrefix
                 + (podsInState(CANNOT).isEmpty()
                         ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
-                        : describeMostCommonProblem() + "; the others send more=false, or their sidecars lack CPU"));
+                        : describeTopReasonPodsCannotHoldLock() + "; the others send more=false, or their sidecars lack CPU"));
     }
 
     private LockVerdict diagnoseLockWithNoEligiblePod(String messagePrefix) {
         return podsInState(CANNOT).isEmpty()
                 ? idleVerdict("no pod uses it now")
-                : needsAttentionVerdict(messagePrefix + describeMostCommonProblem());
+                : needsAttentionVerdict(messagePrefix + describeTopReasonPodsCannotHoldLock());
     }
 
     /** Describes the most common reason why pods cannot hold the lock. In a tie, the first reason wins. */
-    private String describeMostCommonProblem() {
+    private String describeTopReasonPodsCannotHoldLock() {
         var counts = podsInState(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
         var mostCommon = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
         int living = podVerdicts.size() - podsInState(ENDED).size();

@@ -60,11 +60,11 @@ final class MutualExclusionMonitor implements AutoCloseable {
         private boolean certainlyOverlaps(ProvenTerm other) {
             return Math.max(provenFromNanos, other.provenFromNanos) - Math.min(provenUntilNanos, other.provenUntilNanos)
                             <= 0
-                    && hasProvenInterval()
-                    && other.hasProvenInterval();
+                    && hasNonEmptyProvenHoldInterval()
+                    && other.hasNonEmptyProvenHoldInterval();
         }
 
-        private boolean hasProvenInterval() {
+        private boolean hasNonEmptyProvenHoldInterval() {
             return provenFromNanos - provenUntilNanos <= 0;
         }
 

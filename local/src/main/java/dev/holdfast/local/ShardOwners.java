@@ -54,7 +54,7 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
      */
     FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {
         int[] losses = IntStream.range(0, shardCount)
-                .map(shard -> countSuspiciousOwnerLosses(shard, terms, now.minus(FLAPPING_WINDOW)))
+                .map(shard -> countOwnerLossesIfFlapping(shard, terms, now.minus(FLAPPING_WINDOW)))
                 .toArray();
         int ownerLossCount = IntStream.of(losses).max().orElse(0);
         var shards =
@@ -66,7 +66,7 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
      * Returns how often a shard has lost its owner since the given time, or 0 if it exceeds neither the limit on owner
      * changes nor the limit on owner crashes.
      */
-    private static int countSuspiciousOwnerLosses(int shard, List<ObservedTerm> terms, Instant since) {
+    private static int countOwnerLossesIfFlapping(int shard, List<ObservedTerm> terms, Instant since) {
         var losses = terms.stream()
                 .filter(term -> Objects.equals(term.slot(), shard)
                         && term.until() != null

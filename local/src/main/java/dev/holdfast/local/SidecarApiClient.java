@@ -115,7 +115,7 @@ record SidecarApiClient(int port) {
      * Reads a lock's state without side effects. In contrast, {@link #pollLock} makes the sidecar guarantee the lock to
      * the caller for some time, and makes the pod ask for shards.
      */
-    LockStateResponse readStatus(String lock, Duration timeout) throws IOException {
+    LockStateResponse readLockStateWithoutSideEffects(String lock, Duration timeout) throws IOException {
         return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
     }
 
