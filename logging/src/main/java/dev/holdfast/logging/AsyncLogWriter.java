@@ -29,7 +29,7 @@ final class AsyncLogWriter {
     private final Duration writeWaitTimeout;
     private final BlockingQueue<QueuedEvent> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
     private final AtomicLong droppedEventCount = new AtomicLong();
-    private volatile boolean isBacklogged;
+    private volatile boolean isWriteWaitSkippedUntilQueueDrains;
 
     private record QueuedEvent(LogEvent event, CountDownLatch written) {}
 
@@ -52,9 +52,9 @@ final class AsyncLogWriter {
         QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));
         if (!queue.offer(queuedEvent)) {
             droppedEventCount.incrementAndGet();
-        } else if (!isBacklogged) {
+        } else if (!isWriteWaitSkippedUntilQueueDrains) {
             try {
-                isBacklogged = !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
+                isWriteWaitSkippedUntilQueueDrains = !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
             }
@@ -77,7 +77,7 @@ final class AsyncLogWriter {
                 }
                 write(formatter.apply(next.event));
                 next.written.countDown();
-                isBacklogged &= !queue.isEmpty();
+                isWriteWaitSkippedUntilQueueDrains &= !queue.isEmpty();
             } catch (InterruptedException _) {
                 return; // This thread is never interrupted.
             }
