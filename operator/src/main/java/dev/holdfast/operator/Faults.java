@@ -113,11 +113,11 @@ final class Faults {
     /** Returns the node sets with {@code Configured=False}, and the Ready ones whose objects the API server rejects. */
     static Stream<FaultyResource> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
         return sets.filter(set -> hasConditionStatus(conditions(set), "Configured", "False")
-                        || (isReady(conditions(set)) && hasRefusedObjects(set)))
+                        || (isReady(conditions(set)) && hasObjectsRefusedByApiServer(set)))
                 .map(FaultyResource::of);
     }
 
-    private static boolean hasRefusedObjects(RedisNodeSet set) {
+    private static boolean hasObjectsRefusedByApiServer(RedisNodeSet set) {
         return Conditions.find(conditions(set), "UpToDate")
                 .filter(it -> "ObjectRefused".equals(it.getReason()))
                 .isPresent();

@@ -295,11 +295,11 @@ final class LeaderElection implements AutoCloseable {
         wasEtcdRestored = false;
         try (ReconcileLoops loops = reconcileLoopsFactory.apply(client);
                 InterimReconciler interimReconciler = new InterimReconciler(
-                        this::readLease, identity, loops::newEndpointSync, loops::areRoutingCachesCurrent);
+                        this::readLease, identity, loops::newEndpointSync, loops::areHolderRoutingCachesCurrent);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
                     loops.watchTracker.logStale();
                     if (!won.get()) {
-                        loops.pollRedisAsStandby(interimReconciler.mayLeaderBeDown());
+                        loops.timeQuarantinesIfLeaderMayBeDown(interimReconciler.mayLeaderBeDown());
                     } else if (leading
                             && redisIsolationDetector.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
                         setAndWakeUp(resigned);
@@ -332,10 +332,10 @@ final class LeaderElection implements AutoCloseable {
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
-                    if (!loops.areRoutingCachesCurrent() && !awaitCachesCaughtUp(loops, lost)) {
+                    if (!loops.areHolderRoutingCachesCurrent() && !awaitCachesCaughtUp(loops, lost)) {
                         return false;
                     }
-                    loops.startPollers();
+                    loops.startLeaderPollers();
                     loops.applyClusterNodeSet();
                 }
                 if (!awaitWakeUp(STALE_LEASE_AGE) && !won.get() && isLeaseStale()) {

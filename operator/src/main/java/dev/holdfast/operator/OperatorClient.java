@@ -41,11 +41,11 @@ final class OperatorClient {
     /** A client builder that enables response trimming in whatever configuration it is given. */
     private static final class TrimmingClientBuilder extends KubernetesClientBuilder {
 
-        private boolean isConfigured;
+        private boolean wasWithConfigCalled;
 
         @Override
         public KubernetesClientBuilder withConfig(Config config) {
-            isConfigured = true;
+            wasWithConfigCalled = true;
             // Use HTTP/1.1. With HTTP/2, the JDK's client fails each request beyond the 100 concurrent streams of one
             // connection.
             return super.withConfig(TrimmingFactory.withTrimmingEnabled(new ConfigBuilder(config)
@@ -58,7 +58,7 @@ final class OperatorClient {
 
         @Override
         public KubernetesClient build() {
-            if (!isConfigured) {
+            if (!wasWithConfigCalled) {
                 withConfig(new ConfigBuilder().build());
             }
             return super.build();

@@ -30,7 +30,7 @@ public final class OperatorMain {
      * Redis pods to start and to finish their quarantine, if locks use the default lease duration. It is short enough
      * to shut down within the pod's termination grace period.
      */
-    private static final Duration QUORUM_WAIT_TIMEOUT = Duration.ofSeconds(17);
+    private static final Duration REDIS_QUORUM_WAIT_TIMEOUT_AT_SHUTDOWN = Duration.ofSeconds(17);
 
     private static final Duration QUORUM_POLL_INTERVAL = Duration.ofMillis(200);
 
@@ -71,7 +71,7 @@ public final class OperatorMain {
         replica.beginShutdown();
         try {
             Thread.sleep(SHUTDOWN_DRAIN_DELAY);
-            awaitQuorum(replica::isLeadingWithoutRedisQuorum, QUORUM_WAIT_TIMEOUT);
+            awaitQuorum(replica::isLeadingWithoutRedisQuorum, REDIS_QUORUM_WAIT_TIMEOUT_AT_SHUTDOWN);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }

@@ -60,7 +60,7 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
     final ReconcileThreads reconcileThreads =
-            new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
+            new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitHolderRoutingCaches);
     final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
     final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
@@ -247,20 +247,20 @@ final class ReconcileLoops implements AutoCloseable {
      * pointing at the lock holders, and does not act on the cached state of pods.
      */
     boolean areAllCachesCurrent() {
-        return areRoutingCachesCurrent() && watchTracker.areCurrent();
+        return areHolderRoutingCachesCurrent() && watchTracker.areCurrent();
     }
 
     /**
      * Whether the caches that are needed to point Services at the lock holders are up to date. If not, the replica
      * writes nothing.
      */
-    boolean areRoutingCachesCurrent() {
+    boolean areHolderRoutingCachesCurrent() {
         return areCachesFilled && !isClosed.get() && watchTracker.areRoutingWatchesCurrent();
     }
 
-    private boolean awaitRoutingCaches() {
+    private boolean awaitHolderRoutingCaches() {
         try {
-            while (!isClosed.get() && !areRoutingCachesCurrent()) {
+            while (!isClosed.get() && !areHolderRoutingCachesCurrent()) {
                 Thread.sleep(CACHE_POLL_INTERVAL);
             }
             return !isClosed.get();
@@ -314,7 +314,7 @@ final class ReconcileLoops implements AutoCloseable {
      * end them sooner if it takes over. Otherwise it pauses that timing. Call it periodically on a standby. It needs no
      * caches, and blocks on network calls.
      */
-    void pollRedisAsStandby(boolean mayLeaderBeDown) {
+    void timeQuarantinesIfLeaderMayBeDown(boolean mayLeaderBeDown) {
         RedisNodeSet cluster = mayLeaderBeDown && settings.clusterNodeSetSpec().isPresent()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(settings.operatorNamespace())
@@ -361,7 +361,7 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /** Starts the periodic tasks of the leader. Later calls do nothing. */
-    void startPollers() {
+    void startLeaderPollers() {
         rollbackGuardPoller.start();
         refusedWorkloadsPoller.start();
     }

@@ -399,9 +399,9 @@ class QuarantineBoundsTest {
             redis.replace("holdfast-cluster-" + slot);
         }
         ReconcileLoops standby = newReplica();
-        standby.pollRedisAsStandby(true);
+        standby.timeQuarantinesIfLeaderMayBeDown(true);
         await().during(ofSeconds(5)).atMost(AWAIT_TIMEOUT).until(() -> {
-            standby.pollRedisAsStandby(true);
+            standby.timeQuarantinesIfLeaderMayBeDown(true);
             return quarantines.isEmpty();
         });
 
