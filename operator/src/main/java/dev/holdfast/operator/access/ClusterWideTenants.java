@@ -49,7 +49,7 @@ record ClusterWideTenants(
 
     @Override
     public List<Node> adjustNodeStatesForLogicalSets(List<Node> seen, Set<String> ready) {
-        return namespaceNodeSets.refreshVotes(seen, ready);
+        return namespaceNodeSets.refreshVotingNodesPerNamespace(seen, ready);
     }
 
     @Override

@@ -17,13 +17,13 @@ import java.util.TreeMap;
  * never safe to revert to older ones.
  *
  * @param boundsBySetUid the lease bound of each logical set, by its uid
- * @param lastClockBasedRecoveryAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
+ * @param lastWallClockQuarantineEndAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
  */
-record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> lastClockBasedRecoveryAt) {
+record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> lastWallClockQuarantineEndAt) {
 
     static final LeaseBounds NONE = new LeaseBounds(Map.of(), Optional.empty());
 
-    private static final String CLOCK_BASED_RECOVERY_LINE_KEY = "clock";
+    private static final String WALL_CLOCK_QUARANTINE_END_LINE_KEY = "clock";
 
     LeaseBounds {
         boundsBySetUid = Map.copyOf(boundsBySetUid);
@@ -43,7 +43,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
     }
 
     /** Returns the lease bound of a set. Empty if it has none, or if its bound is still pending. */
-    Optional<Duration> effectiveBound(String uid) {
+    Optional<Duration> confirmedLeaseBound(String uid) {
         return Optional.ofNullable(boundsBySetUid.get(uid))
                 .filter(bound -> bound.pendingUntil.isEmpty())
                 .map(LeaseBound::duration);
@@ -56,7 +56,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
     LeaseBounds withZeroBoundsFor(List<String> uids) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         uids.forEach(uid -> changed.putIfAbsent(uid, new LeaseBound(Duration.ZERO, Optional.empty())));
-        return new LeaseBounds(changed, lastClockBasedRecoveryAt);
+        return new LeaseBounds(changed, lastWallClockQuarantineEndAt);
     }
 
     /**
@@ -68,7 +68,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         needed.forEach((uid, duration) -> changed.computeIfPresent(
                 uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
-        return new LeaseBounds(changed, lastClockBasedRecoveryAt);
+        return new LeaseBounds(changed, lastWallClockQuarantineEndAt);
     }
 
     /**
@@ -78,7 +78,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      */
     String serialize(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
-        lastClockBasedRecoveryAt.ifPresent(at -> lines.add(CLOCK_BASED_RECOVERY_LINE_KEY + ' ' + at));
+        lastWallClockQuarantineEndAt.ifPresent(at -> lines.add(WALL_CLOCK_QUARANTINE_END_LINE_KEY + ' ' + at));
         new TreeMap<>(boundsBySetUid)
                 .forEach((uid, bound) -> lines.add(uid
                         + ' '
@@ -92,14 +92,14 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      */
     static LeaseBounds parse(String text, String header) {
         Map<String, LeaseBound> bounds = new HashMap<>();
-        Optional<Instant> lastClockBasedRecoveryAt = Optional.empty();
+        Optional<Instant> lastWallClockQuarantineEndAt = Optional.empty();
         try {
             for (String line : text.lines().skip(1).toList()) {
                 String[] words = line.split(" ", -1);
                 if (words.length < 2) {
                     return NONE;
-                } else if (words[0].equals(CLOCK_BASED_RECOVERY_LINE_KEY)) {
-                    lastClockBasedRecoveryAt = Optional.of(Instant.parse(words[1]));
+                } else if (words[0].equals(WALL_CLOCK_QUARANTINE_END_LINE_KEY)) {
+                    lastWallClockQuarantineEndAt = Optional.of(Instant.parse(words[1]));
                 } else {
                     Optional<Instant> until =
                             words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
@@ -109,7 +109,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
         } catch (DateTimeException _) {
             return NONE;
         }
-        LeaseBounds read = new LeaseBounds(bounds, lastClockBasedRecoveryAt);
+        LeaseBounds read = new LeaseBounds(bounds, lastWallClockQuarantineEndAt);
         return read.serialize(header).equals(text) ? read : NONE;
     }
 }

@@ -67,7 +67,7 @@ final class LeaseBoundsStore {
      * Records that this version of the bounds has existed, and returns the highest version seen so far. After a restore
      * of etcd, the stored version is lower than that.
      */
-    long observeVersion(long version) {
+    long recordAndGetHighestSeenVersion(long version) {
         return highestSeenVersion.accumulateAndGet(version, Math::max);
     }
 
@@ -83,7 +83,7 @@ final class LeaseBoundsStore {
                 lastRead = new ReadResult(
                         System.nanoTime(),
                         readNodeFilesSecret(set)
-                                .map(LeaseBoundsStore::parseIfTrusted)
+                                .map(LeaseBoundsStore::parseUnlessCopiedOrRestored)
                                 .orElse(LeaseBounds.NONE));
             }
             return lastRead.bounds;
@@ -119,10 +119,10 @@ final class LeaseBoundsStore {
      * @param knownVersion the highest version seen before the Secret was read
      */
     private LeaseBounds update(Secret secret, long knownVersion, UnaryOperator<LeaseBounds> change) {
-        LeaseBounds before = parseIfTrusted(secret);
+        LeaseBounds before = parseUnlessCopiedOrRestored(secret);
         long version = storedVersion(secret);
         LeaseBounds wanted = change.apply(version < knownVersion ? LeaseBounds.NONE : before);
-        long next = observeVersion(version) + 1;
+        long next = recordAndGetHighestSeenVersion(version) + 1;
         if (wanted.equals(before) && (version >= knownVersion || wanted.equals(LeaseBounds.NONE))) {
             return before;
         }
@@ -140,7 +140,7 @@ final class LeaseBoundsStore {
                         FIELD_MANAGER);
         boolean isFound =
                 client.raw(path, "PUT", client.getKubernetesSerialization().asJson(secret)) != null;
-        observeVersion(next);
+        recordAndGetHighestSeenVersion(next);
         return isFound && isStored ? wanted : LeaseBounds.NONE;
     }
 
@@ -165,7 +165,7 @@ final class LeaseBoundsStore {
      * Parses the bounds in the Secret. Returns no bounds if they were copied from another Secret or written by another
      * field manager, as in a restore from a backup, because they may then be too low.
      */
-    private static LeaseBounds parseIfTrusted(Secret secret) {
+    private static LeaseBounds parseUnlessCopiedOrRestored(Secret secret) {
         List<String> managers = secret.getMetadata().getManagedFields().stream()
                 .filter(entry -> entry.getFieldsV1() != null
                         && entry.getFieldsV1().getAdditionalProperties().get("f:data") instanceof Map<?, ?> data

@@ -55,7 +55,7 @@ public final class NamespaceNodeSets {
      * How long a rolling update waits for a restarted Redis node to rejoin the quorum of one namespace's logical set. A
      * namespace can corrupt its own keys, and that must not block the update forever.
      */
-    private static final Duration NON_VOTING_NODE_WAIT_TIMEOUT = Duration.ofMinutes(15);
+    private static final Duration ROLLING_UPDATE_QUORUM_REJOIN_TIMEOUT = Duration.ofMinutes(15);
 
     private static final Duration FIRST_SNAPSHOT_TIMEOUT = Duration.ofSeconds(10);
 
@@ -129,7 +129,7 @@ public final class NamespaceNodeSets {
         }
 
         /** Whether the namespace has a Redis user with a password, and a credentials Secret for that user. */
-        boolean isProvisioned(String namespace) {
+        boolean hasUserAndCredentialsSecret(String namespace) {
             return user(namespace)
                     .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasMatchingCredentialsSecret(set, user))
                     .isPresent();
@@ -145,7 +145,7 @@ public final class NamespaceNodeSets {
         }
 
         /** Returns the uids of the logical sets that pods can use, which are those whose user has a password. */
-        List<String> usableSetUids() {
+        List<String> setUidsOfUsersWithPassword() {
             return files.users().stream()
                     .filter(user -> !user.passwordHashes().isEmpty())
                     .map(NodeUser::uid)
@@ -159,7 +159,7 @@ public final class NamespaceNodeSets {
         if (redisSnapshot == null || !redisSnapshot.isBootstrapped) {
             return new Waiting("NodeSetStarting", "the cluster's Redis is starting");
         }
-        if (!redisSnapshot.isProvisioned(namespace) && redisSnapshot.hasRoomFor(namespace)) {
+        if (!redisSnapshot.hasUserAndCredentialsSecret(namespace) && redisSnapshot.hasRoomFor(namespace)) {
             redisSnapshot = createLogicalSet(namespace);
         }
         if (!redisSnapshot.hasRoomFor(namespace)) {
@@ -169,7 +169,7 @@ public final class NamespaceNodeSets {
         if (user.isEmpty()) {
             return new Waiting("NoQuorum", "too few nodes of the cluster's Redis answer; the operator tries again");
         }
-        if (!redisSnapshot.isProvisioned(namespace)) {
+        if (!redisSnapshot.hasUserAndCredentialsSecret(namespace)) {
             return new Waiting(
                     "ObjectRefused",
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
@@ -178,7 +178,7 @@ public final class NamespaceNodeSets {
         NodeSetResolution.Ready ready = NodeSetResolution.ready(
                         redisSnapshot.set, uid, true, redisSnapshot.votes.countVotingNodes(uid))
                 .withQuorumExpectedAt(expectedQuorumTimeBySetUid.get(uid));
-        return loadMonitor.shortage().map(it -> it.applyTo(ready, namespace)).orElse(ready);
+        return loadMonitor.shortage().map(it -> it.addToNodeStatusOfNamespace(ready, namespace)).orElse(ready);
     }
 
     /**
@@ -306,7 +306,7 @@ public final class NamespaceNodeSets {
         NodeFiles files = secrets.reconcileUsers(
                 set,
                 record -> record.withUsersAndFunctions(
-                        change.apply(record.users()), withCurrentFunctions(record.functionsFileBase64())),
+                        change.apply(record.users()), withCurrentRedisFunctionsAdded(record.functionsFileBase64())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the
@@ -318,14 +318,14 @@ public final class NamespaceNodeSets {
                                 .getMetadata()
                                 .getUid()
                                 .equals(set.getMetadata().getUid()));
-        return refreshVotes(new RedisSnapshot(set, isBootstrapped, secrets, files, NamespaceVotes.UNKNOWN));
+        return refreshVotingNodesPerNamespace(new RedisSnapshot(set, isBootstrapped, secrets, files, NamespaceVotes.UNKNOWN));
     }
 
     /**
      * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
      * running sidecars call them.
      */
-    private static String withCurrentFunctions(String present) {
+    private static String withCurrentRedisFunctionsAdded(String present) {
         return Base64.getEncoder()
                 .encodeToString(Functions.file(Base64.getDecoder().decode(present)));
     }
@@ -394,9 +394,9 @@ public final class NamespaceNodeSets {
         return redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), work);
     }
 
-    private RedisSnapshot refreshVotes(RedisSnapshot redisSnapshot) {
+    private RedisSnapshot refreshVotingNodesPerNamespace(RedisSnapshot redisSnapshot) {
         assert userChangeLock.isHeldByCurrentThread();
-        List<String> uids = redisSnapshot.usableSetUids();
+        List<String> uids = redisSnapshot.setUidsOfUsersWithPassword();
         NamespaceVotes votes =
                 uids.isEmpty() || !redisSnapshot.isBootstrapped
                         ? NamespaceVotes.UNKNOWN
@@ -423,26 +423,26 @@ public final class NamespaceNodeSets {
      * @param ready the nodes whose pods are Ready, and so have lost no data. If one has no vote on a namespace's set,
      *     that namespace is new or has removed the vote itself, which must not affect other namespaces
      */
-    List<Node> refreshVotes(List<Node> seen, Set<String> ready) {
+    List<Node> refreshVotingNodesPerNamespace(List<Node> seen, Set<String> ready) {
         return withUserChangeLock(() -> {
             RedisSnapshot known = Objects.requireNonNull(latestSnapshot);
             RedisSnapshot redisSnapshot =
-                    refreshVotes(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
-            Set<String> missing = redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.usableSetUids());
+                    refreshVotingNodesPerNamespace(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
+            Set<String> missing = redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.setUidsOfUsersWithPassword());
             long now = nanoClock.getAsLong();
             nodeNonVotingSinceNanosBySetUid.keySet().retainAll(missing);
             missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
             awaited.removeIf(uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now)
-                    >= NON_VOTING_NODE_WAIT_TIMEOUT.toNanos());
-            return redisSnapshot.votes.adjustNodeStates(seen, node -> ready.contains(node) ? Set.of() : awaited);
+                    >= ROLLING_UPDATE_QUORUM_REJOIN_TIMEOUT.toNanos());
+            return redisSnapshot.votes.markQuarantinedUnlessVotingOnSets(seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }
 
     /** Returns the uids of the namespaces' logical sets whose quorum excludes at least one reachable Redis node. */
     Set<String> setUidsWithNonVotingNodes() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        return redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.usableSetUids());
+        return redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.setUidsOfUsersWithPassword());
     }
 
     /**

@@ -49,18 +49,18 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
      * @param seen the states of the nodes on the cluster's own set
      * @param awaited returns the logical sets that a node must vote on, by the node's name
      */
-    List<Node> adjustNodeStates(List<Node> seen, Function<String, Set<String>> awaited) {
+    List<Node> markQuarantinedUnlessVotingOnSets(List<Node> seen, Function<String, Set<String>> awaited) {
         return votingSetUidsByNodeIndex.isEmpty()
                 ? seen
                 : IntStream.range(0, seen.size())
-                        .mapToObj(slot -> adjustNodeState(
+                        .mapToObj(slot -> markNodeQuarantinedUnlessVoting(
                                 seen.get(slot),
                                 votingSetUidsByNodeIndex.get(slot),
                                 awaited.apply(seen.get(slot).name())))
                         .toList();
     }
 
-    private static Node adjustNodeState(Node node, Optional<Set<String>> voting, Set<String> awaited) {
+    private static Node markNodeQuarantinedUnlessVoting(Node node, Optional<Set<String>> voting, Set<String> awaited) {
         if (node.state() != State.Voting) {
             return node;
         }

@@ -123,7 +123,7 @@ final class NodeSetSecrets {
         List<SidecarPassword> after = before.stream()
                 .map(sidecarPassword -> isNamespaceUnavailable(sidecarPassword)
                         ? sidecarPassword
-                        : withUnwrittenPassword(set, sidecarPassword, now)
+                        : withPasswordFromFailedSecretWrite(set, sidecarPassword, now)
                                 .advanceRotation(request, now, secretPropagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
@@ -169,7 +169,7 @@ final class NodeSetSecrets {
         lastFilesBySetUid.keySet().retainAll(present);
         setsWithUnsyncedUsers.retainAll(present);
         unwrittenPasswordsBySetAndUser.keySet().retainAll(present);
-        boolean isMajorityConfigured = configureRedisNodes(set, files);
+        boolean isMajorityConfigured = sendUsersAndFunctionsToRedisNodes(set, files);
         if (isMajorityConfigured) {
             setsWithUnsyncedUsers.remove(uid);
         }
@@ -248,7 +248,7 @@ final class NodeSetSecrets {
      *
      * @return whether most nodes have them now. A node that is down reads them from its files when it starts
      */
-    private boolean configureRedisNodes(RedisNodeSet set, NodeFiles files) {
+    private boolean sendUsersAndFunctionsToRedisNodes(RedisNodeSet set, NodeFiles files) {
         byte[] functions = Base64.getDecoder().decode(files.functionsFileBase64());
         int maxClients = RedisConfiguration.maxClients(set.getSpec());
         List<Outcome<Integer>> outcomes = redisClient.withAdminAccess(
@@ -275,7 +275,7 @@ final class NodeSetSecrets {
      * If an earlier reconciliation generated a password but could not write it to the Secret, returns a copy with that
      * password. No pod can have it yet, so the wait for it to reach the pods starts now.
      */
-    private SidecarPassword withUnwrittenPassword(RedisNodeSet set, SidecarPassword sidecarPassword, Instant now) {
+    private SidecarPassword withPasswordFromFailedSecretWrite(RedisNodeSet set, SidecarPassword sidecarPassword, Instant now) {
         String password = unwrittenPasswordsBySetAndUser
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
                 .getOrDefault(sidecarPassword.user().uid(), "");

@@ -69,7 +69,7 @@ final class PendingLeaseBounds {
                             .requiredQuarantine(uid, maxLeaseDuration));
             Optional<Instant> until = bound.pendingUntil();
             if (until.isPresent()
-                    && haveOlderLeasesExpired(
+                    && haveLeasesOfOlderPodsExpired(
                             uid, until.get(), activePods.getOrDefault(namespace, List.of()), maxLeaseDuration)) {
                 bound = confirmPendingBound(namespace, uid, bound, maxLeaseDuration);
             }
@@ -77,7 +77,7 @@ final class PendingLeaseBounds {
                 after.put(uid, bound);
             }
         });
-        return new LeaseBounds(after, before.lastClockBasedRecoveryAt());
+        return new LeaseBounds(after, before.lastWallClockQuarantineEndAt());
     }
 
     private LeaseBound newPendingBound() {
@@ -89,7 +89,7 @@ final class PendingLeaseBounds {
         return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 
-    private boolean haveOlderLeasesExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
+    private boolean haveLeasesOfOlderPodsExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
         if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
             leaseExpiryWaitsForOlderPods.reset(uid);
             return false;

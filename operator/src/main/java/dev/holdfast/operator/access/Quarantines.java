@@ -60,7 +60,7 @@ public final class Quarantines {
     private final Map<String, Duration> queuedBoundIncreasesBySetUid = new ConcurrentHashMap<>();
 
     private volatile LeaseBounds lastKnownLeaseBounds = LeaseBounds.NONE;
-    private volatile boolean hasSyncedBoundsVersion;
+    private volatile boolean hasSyncedLeaseBoundsVersionWithRedis;
 
     /** Provides the pods with a sidecar that have not terminated. */
     public interface ActivePods {
@@ -119,11 +119,11 @@ public final class Quarantines {
      *     succeeded, because waiting for an unresponsive node would delay the start of a quarantine
      */
     void syncLeaseBoundsVersionWithRedis(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean areAllNodesReachable) {
-        if (areAllNodesReachable || !hasSyncedBoundsVersion) {
-            for (Outcome<Long> outcome : raiseOnNodes.apply(leaseBoundsStore.observeVersion(0))) {
+        if (areAllNodesReachable || !hasSyncedLeaseBoundsVersionWithRedis) {
+            for (Outcome<Long> outcome : raiseOnNodes.apply(leaseBoundsStore.recordAndGetHighestSeenVersion(0))) {
                 if (outcome instanceof Outcome.Done(Long version)) {
-                    leaseBoundsStore.observeVersion(version);
-                    hasSyncedBoundsVersion = true;
+                    leaseBoundsStore.recordAndGetHighestSeenVersion(version);
+                    hasSyncedLeaseBoundsVersionWithRedis = true;
                 }
             }
         }
@@ -179,7 +179,7 @@ public final class Quarantines {
     private Duration readMaxLeaseBoundOfAllNamespaces(RedisNodeSet set, Map<String, String> namespaces) {
         LeaseBounds bounds = leaseBoundsStore.read(set);
         return namespaces.keySet().stream()
-                .map(uid -> bounds.effectiveBound(uid).orElse(maxLeaseDuration(set)))
+                .map(uid -> bounds.confirmedLeaseBound(uid).orElse(maxLeaseDuration(set)))
                 .max(Comparator.naturalOrder())
                 .orElse(maxLeaseDuration(set));
     }
@@ -191,7 +191,7 @@ public final class Quarantines {
      * replaced, so this order cannot miss a lease.
      */
     private Duration readRequiredQuarantine(RedisNodeSet set, String uid, String namespace) {
-        if (lastKnownLeaseBounds.effectiveBound(uid).isEmpty()) {
+        if (lastKnownLeaseBounds.confirmedLeaseBound(uid).isEmpty()) {
             return maxLeaseDuration(set);
         }
         leaseBoundReadPermits.acquireUninterruptibly();
@@ -202,7 +202,7 @@ public final class Quarantines {
             Duration published =
                     PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
             return Collections.max(List.of(
-                    published, leaseBoundsStore.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
+                    published, leaseBoundsStore.read(set).confirmedLeaseBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
             leaseBoundReadPermits.release();
         }

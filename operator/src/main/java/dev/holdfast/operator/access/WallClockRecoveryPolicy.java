@@ -54,7 +54,7 @@ final class WallClockRecoveryPolicy {
             if (lastDecision == null
                     || now - lastDecision.decidedAtNanos
                             >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
-                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryStoreRecoveryTime(set, maxLeaseDuration);
+                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryStoreWallClockQuarantineEndTime(set, maxLeaseDuration);
                 lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }
             return lastDecision.isAllowed;
@@ -89,15 +89,15 @@ final class WallClockRecoveryPolicy {
      * quarantine, so that other replicas know of it. Returns false if the previous one was less than
      * {@code maxLeaseDuration} ago, or if the time could not be stored.
      */
-    private boolean tryStoreRecoveryTime(RedisNodeSet set, Duration maxLeaseDuration) {
+    private boolean tryStoreWallClockQuarantineEndTime(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();
         AtomicBoolean isDue = new AtomicBoolean();
         LeaseBounds stored = store.update(set, before -> {
-            isDue.set(before.lastClockBasedRecoveryAt()
+            isDue.set(before.lastWallClockQuarantineEndAt()
                     .filter(last -> now.isBefore(last.plus(maxLeaseDuration)))
                     .isEmpty());
             return isDue.get() ? new LeaseBounds(before.boundsBySetUid(), Optional.of(now)) : before;
         });
-        return isDue.get() && stored.lastClockBasedRecoveryAt().isPresent();
+        return isDue.get() && stored.lastWallClockQuarantineEndAt().isPresent();
     }
 }

@@ -52,7 +52,7 @@ class LeaseBoundsTest {
 
         LeaseBounds bounds = LeaseBounds.parse(SecretStore.decodedValue(stored, "lease-bounds"), header);
 
-        assertThat(bounds.effectiveBound("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1"))
+        assertThat(bounds.confirmedLeaseBound("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1"))
                 .hasValue(Duration.ofSeconds(20));
     }
 
@@ -73,11 +73,11 @@ class LeaseBoundsTest {
             Duration needed = duration();
             LeaseBounds after = before.raisedTo(Map.of("u0", needed), LONGEST);
 
-            assertThat(after.effectiveBound("u0").orElse(LONGEST.multipliedBy(2)))
+            assertThat(after.confirmedLeaseBound("u0").orElse(LONGEST.multipliedBy(2)))
                     .isGreaterThanOrEqualTo(needed);
             for (int uid = 0; uid < 6; uid++) {
-                assertThat(after.effectiveBound("u" + uid).orElse(LONGEST))
-                        .isGreaterThanOrEqualTo(before.effectiveBound("u" + uid).orElse(LONGEST));
+                assertThat(after.confirmedLeaseBound("u" + uid).orElse(LONGEST))
+                        .isGreaterThanOrEqualTo(before.confirmedLeaseBound("u" + uid).orElse(LONGEST));
             }
         }
     }
