@@ -18,7 +18,7 @@ public final class CertificateRenewal {
 
     private static final int MAX_PREVIOUS_CA_CERTIFICATES = 4;
     /** A certificate is renewed when its remaining validity falls below its lifetime divided by this number. */
-    private static final int RENEWAL_LIFETIME_DIVISOR = 3;
+    private static final int LIFETIME_TO_RENEWAL_WINDOW_RATIO = 3;
 
     private CertificateRenewal() {}
 
@@ -105,6 +105,6 @@ public final class CertificateRenewal {
         Instant start = certificate.getNotBefore().toInstant();
         Instant end = certificate.getNotAfter().toInstant();
         return now.isBefore(start)
-                || now.isAfter(end.minus(Duration.between(start, end).dividedBy(RENEWAL_LIFETIME_DIVISOR)));
+                || now.isAfter(end.minus(Duration.between(start, end).dividedBy(LIFETIME_TO_RENEWAL_WINDOW_RATIO)));
     }
 }

@@ -33,7 +33,7 @@ public final class MountedCertificate extends ServingCertificate {
      * Renewal counts as overdue when the remaining validity falls below the lifetime divided by this number. Issuers
      * normally renew when a third is left.
      */
-    private static final int RENEWAL_OVERDUE_LIFETIME_DIVISOR = 6;
+    private static final int LIFETIME_TO_OVERDUE_WINDOW_RATIO = 6;
 
     private final Path directory;
     private final String dnsName;
@@ -80,7 +80,7 @@ public final class MountedCertificate extends ServingCertificate {
             lastProblem = "the mounted certificate has not changed";
             Duration life = Duration.between(loadedCertificate.notBefore(), loadedCertificate.notAfter());
             boolean isRenewalOverdue =
-                    now.isAfter(loadedCertificate.notAfter().minus(life.dividedBy(RENEWAL_OVERDUE_LIFETIME_DIVISOR)));
+                    now.isAfter(loadedCertificate.notAfter().minus(life.dividedBy(LIFETIME_TO_OVERDUE_WINDOW_RATIO)));
             warnIfChanged(
                     isRenewalOverdue ? "it expires at " + loadedCertificate.notAfter() : "",
                     "the webhook's certificate should have been renewed by now");
