@@ -82,7 +82,7 @@ final class ClientConnection extends LimitedConnection {
     }
 
     /** Whether a TLS handshake or a request has begun to arrive, and is not complete. */
-    boolean isReceiving() {
+    boolean isReceivingHandshakeOrRequest() {
         return inHandshake || isReceivingRequest();
     }
 
@@ -102,7 +102,7 @@ final class ClientConnection extends LimitedConnection {
 
     @Override
     public boolean isSubjectToRequestTimeout() {
-        return !isBusy() && (isReceiving() || pendingExchange != null || unreadResponseBytes() > 0);
+        return !isBusy() && (isReceivingHandshakeOrRequest() || pendingExchange != null || unreadResponseBytes() > 0);
     }
 
     @Override

@@ -45,13 +45,13 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
     private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(5);
 
     /**
-     * After this long without progress, a connection's usage is multiplied by {@link #SLOW_CONNECTION_WEIGHT} when the
+     * After this long without progress, a connection's usage is multiplied by {@link #SLOW_CONNECTION_EVICTION_WEIGHT} when the
      * server chooses one to close. Otherwise a few slow clients could each use less memory than one large
      * AdmissionReview, and the API server's connection would be closed instead of theirs.
      */
     private static final Duration SLOW_CONNECTION_THRESHOLD = Duration.ofSeconds(1);
 
-    private static final int SLOW_CONNECTION_WEIGHT = 4;
+    private static final int SLOW_CONNECTION_EVICTION_WEIGHT = 4;
 
     private final String name;
     private final Supplier<Optional<SSLEngine>> tlsEngineFactory;
@@ -127,7 +127,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         if (connection.isSubjectToRequestTimeout()) {
             logRefusalAtMostOncePerMinute("a request took too long");
         }
-        if (connection.isReceiving() && !connection.hadReadBacklogWithin(allowed.dividedBy(2))) {
+        if (connection.isReceivingHandshakeOrRequest() && !connection.hadReadBacklogWithin(allowed.dividedBy(2))) {
             connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
         } else {
             connection.close(503, "too many requests wait; try again");
@@ -141,7 +141,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         Map<InetAddress, Long> usageByPeer = new HashMap<>();
         for (ClientConnection connection : candidates) {
             int weight = connection.nanosInRequestPhase(now) > SLOW_CONNECTION_THRESHOLD.toNanos()
-                    ? SLOW_CONNECTION_WEIGHT
+                    ? SLOW_CONNECTION_EVICTION_WEIGHT
                     : 1;
             usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
         }
