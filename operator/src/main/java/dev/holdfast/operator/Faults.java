@@ -62,7 +62,7 @@ final class Faults {
                 .filter(lock ->
                         !(isWaitingForNodeSet(lock) && unreadySets.contains(nodeSetIdOf(lock, operatorNamespace))))
                 .filter(lock ->
-                        !(LockReconciler.isMigrating(lock) && lock.getStatus().candidates() == 0))
+                        !(LockReconciler.isChangingNodeSetModeOrShardCount(lock) && lock.getStatus().candidates() == 0))
                 .map(FaultyResource::of);
     }
 

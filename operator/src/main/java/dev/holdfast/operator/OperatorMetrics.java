@@ -98,7 +98,7 @@ final class OperatorMetrics {
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",
                 currentLoops,
-                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithoutWorker() : 0);
+                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWhoseHolderHasNoLiveWorker() : 0);
         registerCountGauge(
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",

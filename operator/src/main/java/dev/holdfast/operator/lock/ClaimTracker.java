@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  */
 final class ClaimTracker {
 
-    private static final Duration MIN_READ_INTERVAL = Duration.ofMillis(500);
+    private static final Duration MIN_REDIS_READ_INTERVAL = Duration.ofMillis(500);
 
     /**
      * The minimum time between the first read of Redis that shows a pod's reported lease as ended and the read that
@@ -49,7 +49,7 @@ final class ClaimTracker {
      * renewal. The route must not expire between two reads of Redis, and a read takes five seconds if one Redis node is
      * unresponsive.
      */
-    private static final Duration MIN_ROUTE_TTL_AFTER_RENEWAL = Duration.ofSeconds(6);
+    private static final Duration MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL = Duration.ofSeconds(6);
 
     final NodeSetInUse nodeSet;
 
@@ -62,7 +62,7 @@ final class ClaimTracker {
      * The leases that pods report but that one read of Redis has shown as ended. Each value is the earliest time at
      * which a second read may confirm that.
      */
-    private final Map<ReportedClaim, Long> confirmAtNanosBySuspectedClaim = new HashMap<>();
+    private final Map<ReportedClaim, Long> recheckAtNanosBySuspectedStaleClaim = new HashMap<>();
 
     /** The leases that pods still report, although two reads of Redis have shown that they have ended. */
     private final Set<ReportedClaim> confirmedStaleClaims = new HashSet<>();
@@ -95,10 +95,10 @@ final class ClaimTracker {
     /**
      * The state of a pod that Redis shows as a holder although it does not report that.
      *
-     * @param confirmAtNanos the time from which a read can confirm the missing report
+     * @param recheckAtNanos the time from which a read can confirm the missing report
      * @param sequenceNumberSum the sum of the sequence numbers of the pod's unreported leases, which changes with each renewal
      */
-    private record UnreportedLease(long confirmAtNanos, long sequenceNumberSum) {}
+    private record UnreportedLease(long recheckAtNanos, long sequenceNumberSum) {}
 
     /**
      * A snapshot of the leases that the pods report. It references no pod objects, because that would keep old versions
@@ -129,7 +129,7 @@ final class ClaimTracker {
      *
      * @param slots how many holders or shards the lock has
      */
-    synchronized LockHolders updateAndCheckReports(LockHolders pods, Duration lease, int slots) {
+    synchronized LockHolders storeReportsAndDropStaleClaims(LockHolders pods, Duration lease, int slots) {
         Set<ReportedClaim> claims = pods.leases().stream()
                 // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
                 .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MOST_SHARDS)
@@ -145,7 +145,7 @@ final class ClaimTracker {
             }
         }
         Map<String, PodReport> before = latestReports.reportsByPod;
-        confirmAtNanosBySuspectedClaim.keySet().retainAll(claims);
+        recheckAtNanosBySuspectedStaleClaim.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
         for (Set<String> names : List.of(
                 suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastRenewalSeenNanosByPod.keySet())) {
@@ -168,13 +168,13 @@ final class ClaimTracker {
 
     /**
      * Forgets the observed renewals of unreported leases once they are older than a lease duration (at least {@link
-     * #MIN_ROUTE_TTL_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether the result of {@link #updateAndCheckReports}
+     * #MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether the result of {@link #storeReportsAndDropStaleClaims}
      * has changed.
      */
-    synchronized boolean expireRenewals(long now) {
+    synchronized boolean forgetOldRenewalsOfUnreportedLeases(long now) {
         return lastRenewalSeenNanosByPod
                 .values()
-                .removeIf(at -> now - at >= maxNanos(MIN_ROUTE_TTL_AFTER_RENEWAL, latestReports.leaseDuration));
+                .removeIf(at -> now - at >= maxNanos(MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL, latestReports.leaseDuration));
     }
 
     /**
@@ -192,22 +192,22 @@ final class ClaimTracker {
      * Whether Redis should be read now. Locks with the same node set and lease duration become due together, so that
      * they share a read. Different node sets are staggered.
      */
-    synchronized boolean isReadDue(long now) {
+    synchronized boolean isRedisReadDue(long now) {
         if (lastReadStartNanos.isEmpty()) {
             return true;
         }
         long last = lastReadStartNanos.get();
-        long interval = maxNanos(MIN_READ_INTERVAL, latestReports.leaseDuration.dividedBy(2));
+        long interval = maxNanos(MIN_REDIS_READ_INTERVAL, latestReports.leaseDuration.dividedBy(2));
         long offset = Math.floorMod(nodeSet.nodeSetId().hashCode() * 1_000_003L, interval);
         return Math.floorDiv(now + offset, interval) != Math.floorDiv(last + offset, interval)
-                || ((!confirmAtNanosBySuspectedClaim.isEmpty() || !suspectedUnreportedLeasesByPod.isEmpty())
-                        && hasGracePeriodEndedBetween(last, now));
+                || ((!recheckAtNanosBySuspectedStaleClaim.isEmpty() || !suspectedUnreportedLeasesByPod.isEmpty())
+                        && isAnyRecheckDueBetween(last, now));
     }
 
-    private boolean hasGracePeriodEndedBetween(long after, long now) {
+    private boolean isAnyRecheckDueBetween(long after, long now) {
         return Stream.concat(
-                        confirmAtNanosBySuspectedClaim.values().stream(),
-                        suspectedUnreportedLeasesByPod.values().stream().map(UnreportedLease::confirmAtNanos))
+                        recheckAtNanosBySuspectedStaleClaim.values().stream(),
+                        suspectedUnreportedLeasesByPod.values().stream().map(UnreportedLease::recheckAtNanos))
                 .anyMatch(due -> due > after && due <= now);
     }
 
@@ -215,7 +215,7 @@ final class ClaimTracker {
      * Records the start of a read, and returns the reports to compare it with. Call it before reading Redis, because a
      * lease that a pod reports later may be newer than the result of the read.
      */
-    synchronized ReportSnapshot beginRead(long now) {
+    synchronized ReportSnapshot beginRedisRead(long now) {
         lastReadStartNanos = Optional.of(now);
         return latestReports;
     }
@@ -223,16 +223,16 @@ final class ClaimTracker {
     /**
      * Processes the result of a read that reached a quorum.
      *
-     * @param before the result of {@link #beginRead}
-     * @return whether the result of {@link #updateAndCheckReports} has changed
+     * @param before the result of {@link #beginRedisRead}
+     * @return whether the result of {@link #storeReportsAndDropStaleClaims} has changed
      */
-    synchronized boolean completeRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
+    synchronized boolean completeRedisRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
         for (ReportedClaim claim : before.claims) {
             if (!latestReports.claims.contains(claim) || !stored.hasTermEnded(claim.slot, claim.pod, claim.token)) {
-                confirmAtNanosBySuspectedClaim.remove(claim);
-            } else if (confirmAtNanosBySuspectedClaim.computeIfAbsent(
+                recheckAtNanosBySuspectedStaleClaim.remove(claim);
+            } else if (recheckAtNanosBySuspectedStaleClaim.computeIfAbsent(
                             claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration))
                     <= began) {
                 hasChanged |= confirmedStaleClaims.add(claim);
@@ -250,11 +250,11 @@ final class ClaimTracker {
         for (var pod : unreported.entrySet()) {
             UnreportedLease last =
                     suspectedUnreportedLeasesByPod.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
-            suspectedUnreportedLeasesByPod.put(pod.getKey(), new UnreportedLease(last.confirmAtNanos, pod.getValue()));
+            suspectedUnreportedLeasesByPod.put(pod.getKey(), new UnreportedLease(last.recheckAtNanos, pod.getValue()));
             if (last.sequenceNumberSum != pod.getValue()) {
                 lastRenewalSeenNanosByPod.put(pod.getKey(), now);
             }
-            if (last.confirmAtNanos <= began && lastRenewalSeenNanosByPod.containsKey(pod.getKey())) {
+            if (last.recheckAtNanos <= began && lastRenewalSeenNanosByPod.containsKey(pod.getKey())) {
                 hasChanged |= unreportedHolders.add(pod.getKey());
             }
         }

@@ -89,9 +89,9 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      *
      * @param slots how many holders or shards the lock has
      */
-    LockHolders checkClaims(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
+    LockHolders dropStaleClaimsAndScheduleRedisCheck(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
-        LockHolders rest = applyEarlierCheckResults(lock, pods);
+        LockHolders rest = applyRedisCheckResultsFromStatus(lock, pods);
         if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
             trackersByLock.remove(id);
             return rest.withRedisCheckResults(_ -> false, Set.of(), Set.of());
@@ -104,7 +104,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                     rest.renewingUnreportedHolders(),
                     nanoClock.getAsLong());
         }
-        LockHolders checked = tracker.updateAndCheckReports(rest, lock.getSpec().leaseDuration(), slots);
+        LockHolders checked = tracker.storeReportsAndDropStaleClaims(rest, lock.getSpec().leaseDuration(), slots);
         trackersByLock.put(id, tracker);
         scheduler.start();
         return checked;
@@ -116,7 +116,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * holder if the status lists it as not reporting and it has the holder label, because it got that label when Redis
      * showed it as the holder.
      */
-    static LockHolders applyEarlierCheckResults(DistributedLock lock, LockHolders pods) {
+    static LockHolders applyRedisCheckResultsFromStatus(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lockName())))
@@ -130,10 +130,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         long now = nanoClock.getAsLong();
         Map<ResourceID, List<ResourceID>> dueBySet = new HashMap<>();
         trackersByLock.forEach((lock, tracker) -> {
-            if (tracker.expireRenewals(now) && isRunning()) {
+            if (tracker.forgetOldRenewalsOfUnreportedLeases(now) && isRunning()) {
                 propagateEvent(lock);
             }
-            if (tracker.isReadDue(now)) {
+            if (tracker.isRedisReadDue(now)) {
                 dueBySet.computeIfAbsent(tracker.nodeSet.nodeSetId(), _ -> new ArrayList<>())
                         .add(lock);
             }
@@ -158,7 +158,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                     trackersByLock.remove(lock, tracker);
                     continue;
                 }
-                pendingReads.add(new PendingRead(lock, tracker, tracker.beginRead(nanoClock.getAsLong())));
+                pendingReads.add(new PendingRead(lock, tracker, tracker.beginRedisRead(nanoClock.getAsLong())));
                 slots += pendingReads.getLast().reports.slotCount();
                 if (slots >= SLOTS_PER_READ_BATCH) {
                     readBatch(set, pendingReads);
@@ -199,7 +199,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         for (PendingRead it : pendingReads) {
             Optional<LockEntriesSnapshot.LockSlots> shown =
                     entries.forLock(it.tracker.nodeSet.uid(), it.lock.getName());
-            if (shown.isPresent() && it.tracker.completeRead(it.reports, shown.get(), now) && isRunning()) {
+            if (shown.isPresent() && it.tracker.completeRedisRead(it.reports, shown.get(), now) && isRunning()) {
                 propagateEvent(it.lock);
             }
         }

@@ -69,7 +69,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         List<String> withoutLock = pods.livePods().stream()
                 .filter(pod -> SuspendedCondition.wouldKeepRunningWithoutLock(pod)
                         && pod.getMetadata().getDeletionTimestamp() == null)
-                .filter(pod -> whenHeldContainerStatuses(pod).anyMatch(LockHolders::isRunning)
+                .filter(pod -> containerStatusesIfStartsWhenHeld(pod).anyMatch(LockHolders::isRunning)
                         && !pods.holderPods().contains(pod))
                 .map(pod -> pod.getMetadata().getName())
                 .filter(name -> !pods.unreportedHolders().contains(name))
@@ -85,7 +85,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         }
         return detectPodsNotReporting(pods)
                 .or(() -> detectHolderNotRunning(pods))
-                .or(() -> detectHolderWithoutWorker(pods))
+                .or(() -> detectHolderWithoutLiveWorker(pods))
                 .or(() -> outage.map(Outage::condition))
                 .or(() -> detectMissingReadinessGate(spec, pods));
     }
@@ -181,13 +181,13 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
 
     private static Optional<DegradedCondition> detectHolderNotRunning(LockHolders pods) {
         return pods.holderPods().stream()
-                .flatMap(pod -> whenHeldContainerStatuses(pod)
+                .flatMap(pod -> containerStatusesIfStartsWhenHeld(pod)
                         .flatMap(container -> describeContainerFailure(container).stream())
                         .map(failure -> ofHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
     }
 
-    static boolean statusShowsPodsWithoutLock(DistributedLock lock) {
+    static boolean statusShowsPodsRunningWithoutLock(DistributedLock lock) {
         return statusHasAnyReason(lock, Set.of(REASON_RUNS_WITHOUT_LOCK));
     }
 
@@ -201,7 +201,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                 .anyMatch(reasons::contains);
     }
 
-    private static Optional<DegradedCondition> detectHolderWithoutWorker(LockHolders pods) {
+    private static Optional<DegradedCondition> detectHolderWithoutLiveWorker(LockHolders pods) {
         return pods.holderPods().stream()
                 .filter(pod -> LockHolders.lacksWorker(pods.lockName(), pod))
                 .findFirst()
@@ -216,7 +216,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * The container statuses of a pod with {@code holdfast.dev/start: WhenHeld}. Empty for any other pod, because its
      * sidecar hands the lock over by itself if the application fails.
      */
-    private static Stream<ContainerStatus> whenHeldContainerStatuses(Pod pod) {
+    private static Stream<ContainerStatus> containerStatusesIfStartsWhenHeld(Pod pod) {
         boolean startsWhenHeld =
                 Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION));
         return Stream.ofNullable(pod.getStatus())

@@ -134,7 +134,7 @@ final class LockEventSources {
      * Whether a holder of the lock has no worker. Reads the pods instead of the condition {@code Degraded}, because
      * that condition may show a different reason.
      */
-    boolean hasHolderWithoutWorker(DistributedLock lock) {
+    boolean hasHolderWithoutLiveWorker(DistributedLock lock) {
         InformerEventSource<Pod, DistributedLock> cache = podInformer;
         if (cache == null || !cache.isRunning() || lock.getStatus() == null) {
             return false;

@@ -56,9 +56,9 @@ import java.util.stream.Stream;
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private final LockEventSources eventSources;
-    private final ResourceCounter<DistributedLock> locksWithoutWorker;
+    private final ResourceCounter<DistributedLock> locksWhoseHolderHasNoLiveWorker;
     private final ResourceCounter<DistributedLock> locksWithPodsRunningWithoutLock =
-            new ResourceCounter<>(DegradedCondition::statusShowsPodsWithoutLock);
+            new ResourceCounter<>(DegradedCondition::statusShowsPodsRunningWithoutLock);
     private final LockReconciliation.Dependencies dependencies;
     private final WatchTracker watchTracker;
 
@@ -100,7 +100,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)));
         this.eventSources =
                 new LockEventSources(client, wallClock, nanoClock, nodeSetSettings, choice, sharedSets, lockAdmin);
-        this.locksWithoutWorker = new ResourceCounter<>(eventSources::hasHolderWithoutWorker);
+        this.locksWhoseHolderHasNoLiveWorker = new ResourceCounter<>(eventSources::hasHolderWithoutLiveWorker);
         this.dependencies = new LockReconciliation.Dependencies(
                 wallClock,
                 choice,
@@ -126,7 +126,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /** Whether the lock's status says that it waits for old leases to expire, before it changes its nodes, mode or shards. */
-    public static boolean isMigrating(DistributedLock lock) {
+    public static boolean isChangingNodeSetModeOrShardCount(DistributedLock lock) {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
                         .anyMatch(it -> ShardMigration.MIGRATION_REASONS.contains(it.getReason()));
@@ -136,8 +136,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * The number of locks with a holder whose workers have all exited or stopped polling. It is 0 on a standby replica
      * of the operator.
      */
-    public int countLocksWithoutWorker() {
-        return locksWithoutWorker.count();
+    public int countLocksWhoseHolderHasNoLiveWorker() {
+        return locksWhoseHolderHasNoLiveWorker.count();
     }
 
     /**
@@ -159,7 +159,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
-        locksWithoutWorker.setSource(context.getPrimaryCache()::list);
+        locksWhoseHolderHasNoLiveWorker.setSource(context.getPrimaryCache()::list);
         locksWithPodsRunningWithoutLock.setSource(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         LockReconciliation steps = new LockReconciliation(dependencies, lock, context);
@@ -180,7 +180,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * keeps that traffic.
      */
     void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = ClaimVerifier.applyEarlierCheckResults(
+        LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
         dependencies.resourceApplier().withdrawStaleClaims(holders, errors);

@@ -89,13 +89,13 @@ final class LockReconciliation {
     private final Optional<Secret> configurationSecret;
 
     /** The lock file in the Secret, which is the configuration that the lock's sidecars read last. */
-    private final Optional<String> currentConfiguration;
+    private final Optional<String> currentLockFile;
 
     /**
      * The lock file in the Secret, but empty if the Secret has no owner reference, as after a restore from a backup. A
      * restored lock is thus treated as new, and must pass the multi-cluster checks of {@link SharingRules} again.
      */
-    private final Optional<String> configurationUnlessOrphaned;
+    private final Optional<String> lockFileIfSecretHasOwner;
 
     /** The state of the lock on a node set that clusters share. Empty if none is known. */
     private final Optional<SharedLock> sharedLock;
@@ -114,21 +114,21 @@ final class LockReconciliation {
         this.configurationSecret = context.getSecondaryResourcesAsStream(Secret.class)
                 .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
                 .findAny();
-        this.currentConfiguration = configurationSecret
+        this.currentLockFile = configurationSecret
                 .map(it -> SecretStore.decodedValue(it, LockFile.name(name)))
                 .filter(text -> !text.isEmpty());
-        this.configurationUnlessOrphaned =
-                configurationSecret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : currentConfiguration;
+        this.lockFileIfSecretHasOwner =
+                configurationSecret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : currentLockFile;
         this.sharedLock = nodeSet.flatMap(it -> dependencies.sharedSets.findLock(it, name));
     }
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> nodeSetCache) {
-        Optional<Waiting> missingSharedSetReference = dependencies.nodeSetSelector.checkLockNamesSharedSet(
-                lock, configurationUnlessOrphaned.isEmpty(), nodeSetCache);
+        Optional<Waiting> missingSharedSetReference = dependencies.nodeSetSelector.checkForMissingSharedSetReference(
+                lock, lockFileIfSecretHasOwner.isEmpty(), nodeSetCache);
         LockHolders earlier = LockHolders.of(name, cachedPods());
         LockLayout lockLayout = chooseNodesAndShardCount(earlier, missingSharedSetReference);
-        if (LockReconciler.isMigrating(lock) && !lockLayout.isMigrating()) {
+        if (LockReconciler.isChangingNodeSetModeOrShardCount(lock) && !lockLayout.isMigrating()) {
             // Before a migration completes, list the pods from the API server. Even a current cache can lack the newest
             // pod, which could become a second holder with the old configuration.
             lockLayout =
@@ -143,7 +143,7 @@ final class LockReconciliation {
             // it.
             LockLayout effectiveLayout =
                     pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
-            LockHolders owners = checkClaims(
+            LockHolders owners = checkClaimsAgainstRedis(
                     ShardClaims.of(lock, effectiveLayout.shardCount(), cachedPods()),
                     effectiveLayout.shardCount(),
                     nodes,
@@ -171,7 +171,7 @@ final class LockReconciliation {
             applyKubernetesObjects(lockLayout, holders, crossClusterStatus);
             routeTraffic(
                     holders,
-                    unreachableMarker(nodes),
+                    createUnreachablePodMarker(nodes),
                     crossClusterStatus.remoteHolder().isEmpty()
                             && holders.isHandoverInProgress(lock, dependencies.wallClock.instant()));
             Succession succession = dependencies.handoverRequester.plan(lock, holders, errors);
@@ -227,7 +227,7 @@ final class LockReconciliation {
                     degradedCondition(succession, crossClusterStatus));
             dependencies.statusWriter.writeHolders(lock, holders, crossClusterStatus, status);
         } else if (shards != null) {
-            LockHolders owners = checkClaims(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
+            LockHolders owners = checkClaimsAgainstRedis(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
             LockLayout lockLayout = new LockLayout(
                     unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
             CrossClusterStatus crossClusterStatus =
@@ -244,7 +244,7 @@ final class LockReconciliation {
     private LockHolders readHolders(NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         LockHolders reported = LockHolders.of(name, cachedPods())
                 .withoutLeasesOlderThan(CrossClusterStatus.remoteHolderToken(sharedLock));
-        return checkClaims(reported, lock.getSpec().holders(), nodes, nodeSetCache);
+        return checkClaimsAgainstRedis(reported, lock.getSpec().holders(), nodes, nodeSetCache);
     }
 
     private Set<Pod> cachedPods() {
@@ -266,16 +266,16 @@ final class LockReconciliation {
 
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
-        NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentConfiguration);
+        NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentLockFile);
         nodes = SharingRules.blockUnlessLockNamesSharedSet(
-                nodes, missingSharedSetReference, configurationUnlessOrphaned);
-        nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, configurationUnlessOrphaned);
-        nodes = SharingRules.isFirstConfigurationFor(nodes, configurationUnlessOrphaned)
+                nodes, missingSharedSetReference, lockFileIfSecretHasOwner);
+        nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, lockFileIfSecretHasOwner);
+        nodes = SharingRules.isFirstConfigurationFor(nodes, lockFileIfSecretHasOwner)
                 ? dependencies.nodeSetSelector.checkLockIsNotSharedElsewhere(lock, nodes)
                 : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
                 lock,
-                currentConfiguration,
+                currentLockFile,
                 configurationSecret.flatMap(LockResources::recordedMaxLeaseDuration),
                 nodes,
                 pods);
@@ -295,11 +295,11 @@ final class LockReconciliation {
     }
 
     /** Returns the reported holders without the claims that Redis has contradicted. */
-    private LockHolders checkClaims(
+    private LockHolders checkClaimsAgainstRedis(
             LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         Optional<NodeSetInUse> used = NodeSetInUse.of(
-                lock, nodes, currentConfiguration, reported, nodeSetCache, dependencies.nodeSetSettings);
-        return dependencies.claimVerifier.checkClaims(lock, used, reported, slots);
+                lock, nodes, currentLockFile, reported, nodeSetCache, dependencies.nodeSetSettings);
+        return dependencies.claimVerifier.dropStaleClaimsAndScheduleRedisCheck(lock, used, reported, slots);
     }
 
     private void applyKubernetesObjects(
@@ -333,7 +333,7 @@ final class LockReconciliation {
         if (lock.getSpec().mode() == Mode.Leader) {
             dependencies
                     .trafficRouter
-                    .update(lock, holders, dependencies.wallClock.instant(), marker, expose)
+                    .routeTrafficAndMarkUnreachablePods(lock, holders, dependencies.wallClock.instant(), marker, expose)
                     .ifPresent(requeueDelays::add);
         } else {
             expose.accept(holders, holders.holderPods());
@@ -344,7 +344,7 @@ final class LockReconciliation {
      * Returns a function that marks pods as unreachable on the lock's Redis nodes, so that those pods yield the lock.
      * Empty if the nodes have no quorum. The nodes are never taken from the lock's Secret, because users can edit it.
      */
-    private Optional<TrafficRouter.UnreachableMarker> unreachableMarker(NodeSetResolution nodes) {
+    private Optional<TrafficRouter.UnreachableMarker> createUnreachablePodMarker(NodeSetResolution nodes) {
         LockAdmin lockAdmin = dependencies.lockAdmin;
         String lockName = name; // Copied so that the long-lived lambda does not capture this object.
         return nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum()

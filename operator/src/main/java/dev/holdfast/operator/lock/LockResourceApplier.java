@@ -34,7 +34,7 @@ final class LockResourceApplier {
 
     private final DedicatedNodeSetCreator dedicatedNodeSetCreator;
     private final PodPatches patches;
-    private final BiConsumer<String, List<Secret>> extendQuarantine;
+    private final BiConsumer<String, List<Secret>> extendRedisQuarantineForLockSecrets;
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
@@ -52,9 +52,9 @@ final class LockResourceApplier {
     LockResourceApplier(
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             PodPatches patches,
-            BiConsumer<String, List<Secret>> extendQuarantine,
+            BiConsumer<String, List<Secret>> extendRedisQuarantineForLockSecrets,
             String sidecarImage) {
-        this.extendQuarantine = extendQuarantine;
+        this.extendRedisQuarantineForLockSecrets = extendRedisQuarantineForLockSecrets;
         this.sidecarImage = sidecarImage;
         this.dedicatedNodeSetCreator = dedicatedNodeSetCreator;
         this.patches = patches;
@@ -89,18 +89,18 @@ final class LockResourceApplier {
                             ? existingSecret
                                     .map(wanted::recordedSidecarCompatibility)
                                     .orElse(SidecarCompatibility.ANY_VERSION)
-                                    .next(sidecarImage, holders.livePods())
+                                    .updatedForCurrentSidecars(sidecarImage, holders.livePods())
                             : SidecarCompatibility.ANY_VERSION;
             errors.applyAndRecordFailure("Secret", () -> {
                 Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
                 existingSecret
                         .filter(Orphans::isOrphan)
-                        .ifPresent(orphan -> rejectOrphanOfSharedLock(wanted, orphan, ready.nodes()));
+                        .ifPresent(orphan -> rejectOwnerlessSecretOfSharedLock(wanted, orphan, ready.nodes()));
                 if (usesClusterRedis(lock)
                         && existingSecret
                                 .filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
-                    extendQuarantine.accept(
+                    extendRedisQuarantineForLockSecrets.accept(
                             ready.nodes().uid(),
                             Stream.concat(existingSecret.stream(), Stream.of(next))
                                     .toList());
@@ -118,8 +118,8 @@ final class LockResourceApplier {
      * it. Such a Secret may come from a backup in a cloned cluster. The webhook keeps the clone's pods away from the
      * shared lock only as long as the Secret has no owner.
      */
-    private static void rejectOrphanOfSharedLock(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
-        if (nodes.sharing().isPresent() || lock.namesSharedNodeSet(orphan)) {
+    private static void rejectOwnerlessSecretOfSharedLock(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
+        if (nodes.sharing().isPresent() || lock.refersToSharedNodeSet(orphan)) {
             throw new IllegalArgumentException(orphan.getMetadata().getName()
                     + " comes from a backup or an earlier lock, and the operator never takes back the Secret of a lock that"
                     + " clusters share; delete it");

@@ -50,10 +50,10 @@ final class LockResources {
     private static final String COMPONENT_LABEL = "app.kubernetes.io/component";
 
     /** The Secret's annotation that stores {@link LockLayout#maxHeldLeaseDuration}. */
-    private static final String MAX_HELD_LEASE_ANNOTATION = "holdfast.dev/longest-lease";
+    private static final String MAX_HELD_LEASE_DURATION_ANNOTATION = "holdfast.dev/longest-lease";
 
     /** The Secret's annotation that stores {@link SidecarCompatibility#incompatibleImage}. */
-    private static final String INCOMPATIBLE_IMAGE_ANNOTATION = "holdfast.dev/older-sidecar";
+    private static final String INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION = "holdfast.dev/older-sidecar";
 
     private static final String HOLDER_COMPONENT_LABEL_VALUE = "holder";
     private static final String SERVICE_NAME_LABEL = "kubernetes.io/service-name";
@@ -84,7 +84,7 @@ final class LockResources {
                         lockLayout.shardCount() == 0
                                 ? Map.of()
                                 : Map.of(
-                                        MAX_HELD_LEASE_ANNOTATION,
+                                        MAX_HELD_LEASE_DURATION_ANNOTATION,
                                         DurationText.format(lockLayout.maxHeldLeaseDuration())))
                 // Write the annotation even if it is empty. An update never removes an annotation, so an old value
                 // would otherwise remain.
@@ -92,7 +92,7 @@ final class LockResources {
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
                                 : Map.of(
-                                        INCOMPATIBLE_IMAGE_ANNOTATION,
+                                        INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION,
                                         sidecars.incompatibleImage().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
@@ -109,12 +109,12 @@ final class LockResources {
         return new SidecarCompatibility(
                 LockFile.requiresLeaseLimit(
                         Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
-                Optional.of(SecretStore.annotation(secret, INCOMPATIBLE_IMAGE_ANNOTATION))
+                Optional.of(SecretStore.annotation(secret, INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION))
                         .filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */
-    boolean namesSharedNodeSet(Secret secret) {
+    boolean refersToSharedNodeSet(Secret secret) {
         return LockFile.uidIn(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName))))
                 .filter(uid -> uid.startsWith("shared."))
                 .isPresent();
@@ -125,7 +125,7 @@ final class LockResources {
      * invalid.
      */
     static Optional<Duration> recordedMaxLeaseDuration(Secret secret) {
-        return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_ANNOTATION))
+        return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_DURATION_ANNOTATION))
                 .flatMap(DurationText::ofResource)
                 .filter(lease -> lease.compareTo(DistributedLockSpec.LONGEST_LEASE) <= 0);
     }

@@ -58,7 +58,7 @@ final class NodeSetMigration {
                 .map(text -> requested instanceof Ready ready
                         && !LockFile.uidIn(Json.parseObject(text))
                                 .equals(Optional.of(ready.nodes().uid()))
-                        && !isUnusedRestoredConfiguration(lock, text, lockHolders))
+                        && !isUnusedLockFileFromOtherNamespace(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
                 .orElseGet(() -> leaseExpiryWaits.contains(uid)
@@ -101,7 +101,7 @@ final class NodeSetMigration {
      * Whether the configuration was restored from another namespace, and no pod of this namespace is known to have used
      * it. No migration is needed then: its leases belong to another lock, and the webhook has rejected new pods.
      */
-    private boolean isUnusedRestoredConfiguration(DistributedLock lock, String configuration, LockHolders pods) {
+    private boolean isUnusedLockFileFromOtherNamespace(DistributedLock lock, String configuration, LockHolders pods) {
         return Json.parseObject(configuration).get("namespace") instanceof String original
                 && !original.equals(lock.getMetadata().getNamespace())
                 && pods.allPods().isEmpty()

@@ -119,7 +119,7 @@ final class NodeSetSelector {
      * may lack a new shared set. A shared set that is created after this list is covered too: the first report of
      * {@link ClusterLockReporter} on that set will include the lock.
      */
-    Optional<NodeSetResolution.Waiting> checkLockNamesSharedSet(
+    Optional<NodeSetResolution.Waiting> checkForMissingSharedSetReference(
             DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNew

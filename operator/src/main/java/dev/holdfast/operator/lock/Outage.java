@@ -60,7 +60,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 || pods.candidateCount() == 0) {
             return Optional.empty();
         }
-        Optional<Outage> ofPrograms = detectHoldfastRunReadyInNoPod(spec, pods);
+        Optional<Outage> ofPrograms = detectWrappedProgramNeverReady(spec, pods);
         if (ofPrograms.isPresent()) {
             return ofPrograms;
         }
@@ -82,7 +82,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
      * starts the program again, so the lock always has a holder that appears to be starting.
      */
-    private static Optional<Outage> detectHoldfastRunReadyInNoPod(DistributedLockSpec spec, LockHolders pods) {
+    private static Optional<Outage> detectWrappedProgramNeverReady(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         // It suffices that one pod reports running under holdfast-run, because a pod omits that flag while it hands

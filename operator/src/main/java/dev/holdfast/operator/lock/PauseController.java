@@ -63,14 +63,14 @@ final class PauseController {
      * How long the removal of the pause marker waits for the lock's preferred pods to campaign again. {@link VolumeRefresher}
      * makes three attempts in this time.
      */
-    private static final Duration PREFERRED_POD_WAIT_TIMEOUT = Duration.ofSeconds(12);
+    private static final Duration PREFERRED_POD_RESUME_TIMEOUT = Duration.ofSeconds(12);
 
     /**
      * How long pods must campaign for a lock without a holder before the operator suspects a leftover pause marker and
      * tries to remove it. Pods normally acquire a free lock much sooner, so the delay keeps that call to Redis from
      * slowing down the Service's update in a normal hand-over.
      */
-    private static final Duration STRAY_MARKER_CHECK_DELAY = Duration.ofSeconds(3);
+    private static final Duration LEFTOVER_PAUSE_MARKER_CHECK_DELAY = Duration.ofSeconds(3);
 
     /**
      * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
@@ -154,7 +154,7 @@ final class PauseController {
                         && !wouldKeepRunningWithoutLock(lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
-        Duration watchFor = mayReleaseSoon(List.copyOf(pauseProgress.firstSeenNanosByLease.keySet()), pods)
+        Duration watchFor = mayAnyHolderReleaseLockSoon(List.copyOf(pauseProgress.firstSeenNanosByLease.keySet()), pods)
                 ? POLL_INTERVAL
                 : Duration.ZERO;
         PauseState pauseState = pauseProgress.pauser.pauseFreeSlots(set.get(), ready.nodes(), overdueHolders, watchFor);
@@ -186,7 +186,7 @@ final class PauseController {
      * set. A holder that is never asked to hand over, such as a Job's pod with {@code WhenHeld}, may keep the lock for
      * hours. It therefore counts only while another pod is campaigning.
      */
-    private static boolean mayReleaseSoon(List<ActiveLease> leases, LockHolders pods) {
+    private static boolean mayAnyHolderReleaseLockSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
                 .anyMatch(lease -> !lease.isRenewalBlocked()
                         && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyCampaigning(pods)));
@@ -272,7 +272,7 @@ final class PauseController {
         if (observedPause.get().isPaused()) {
             return refreshInterval;
         }
-        return mayReleaseSoon(observedPause.get().leases(), pods)
+        return mayAnyHolderReleaseLockSoon(observedPause.get().leases(), pods)
                 ? IMMEDIATE_REQUEUE_DELAY
                 : Collections.min(List.of(refreshInterval, POLL_INTERVAL));
     }
@@ -308,12 +308,12 @@ final class PauseController {
         long dueAtNanos = markerRemovalsByLockUid.computeIfAbsent(
                         uid(lock),
                         _ -> new MarkerRemoval(
-                                statusRecordsPauseMarker(lock) ? now : now + STRAY_MARKER_CHECK_DELAY.toNanos(), false))
+                                statusRecordsPauseMarker(lock) ? now : now + LEFTOVER_PAUSE_MARKER_CHECK_DELAY.toNanos(), false))
                 .dueAtNanos;
         if (dueAtNanos - now > 0) {
             return Optional.of(Duration.ofNanos(dueAtNanos - now).plus(IMMEDIATE_REQUEUE_DELAY));
         }
-        if (now - dueAtNanos < PREFERRED_POD_WAIT_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
+        if (now - dueAtNanos < PREFERRED_POD_RESUME_TIMEOUT.toNanos() && isPreferredPodStillPaused(lock, pods)) {
             return Optional.of(POLL_INTERVAL);
         }
         boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lockName());

@@ -46,13 +46,13 @@ record Routing(
      * How long a holder may be unready before the operator suspects that its Kubernetes node is unreachable. By then, a
      * healthy kubelet would have seen the readiness gate open and set the pod Ready.
      */
-    private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
+    private static final Duration MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE = Duration.ofSeconds(15);
 
     /**
      * How long a former holder gets to update its pod condition after the operator has set that to false, before the
      * pod counts as unreachable. A sidecar that can reach the API server has done so by then.
      */
-    private static final Duration WITHDRAWN_CLAIM_REPORT_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL = Duration.ofSeconds(10);
 
     /**
      * Computes the routing. It does not check whether the pods are current, so the caller must read them again from the
@@ -80,7 +80,7 @@ record Routing(
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
                 || (isSuperseded.test(pod)
-                        && isOlderThan(claimWithdrawnAt(pods, pod).orElseThrow(), WITHDRAWN_CLAIM_REPORT_TIMEOUT, now));
+                        && isOlderThan(claimWithdrawnAt(pods, pod).orElseThrow(), POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL, now));
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
@@ -90,7 +90,7 @@ record Routing(
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
             Predicate<Pod> isReplacement = pod ->
-                    !holders.contains(pod) && !isLost.test(pod) && canReplaceHolder(spec, pods, pod, holder, now);
+                    !holders.contains(pod) && !isLost.test(pod) && wouldStandbyGetTrafficAfterTakeover(spec, pods, pod, holder, now);
             if (pods.livePods().stream().anyMatch(isReplacement)) {
                 isUnreachable = isUnreachable.or(
                         pod -> pod.equals(holder) || !(holders.contains(pod) || isReplacement.test(pod)));
@@ -103,7 +103,7 @@ record Routing(
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
                         .anyMatch(heldLease -> withoutTraffic.contains(heldLease.pod())
-                                && isOlderThan(heldLease.acquiredAt(), UNREADY_GRACE_PERIOD, now));
+                                && isOlderThan(heldLease.acquiredAt(), MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE, now));
         // An unreachable standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys
         // of many locks for days.
         boolean needsPeriodicRecheck = mayHaveHolderOnLostNode
@@ -123,7 +123,7 @@ record Routing(
      * A standby proves this if its condition names this holder, because it has then reached the API server during the
      * current term.
      */
-    private static boolean canReplaceHolder(
+    private static boolean wouldStandbyGetTrafficAfterTakeover(
             DistributedLockSpec spec, LockHolders pods, Pod standby, Pod holder, Instant now) {
         if (!pods.isCampaigning(standby)) {
             return false;
@@ -133,7 +133,7 @@ record Routing(
                     CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
             // A standby's report names only one holder. So with several holders, a standby also counts if it has
             // recently reported its start or a hand-over.
-            Duration recently = spec.leaseDuration().plus(UNREADY_GRACE_PERIOD.multipliedBy(2));
+            Duration recently = spec.leaseDuration().plus(MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE.multipliedBy(2));
             return LockHolders.conditionMessage(pods.lockName(), standby)
                             .report()
                             .equals(follows)
@@ -146,7 +146,7 @@ record Routing(
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))
                 && readyCondition(holder)
-                        .anyMatch(unready -> isOlderThan(unready.getLastTransitionTime(), UNREADY_GRACE_PERIOD, now));
+                        .anyMatch(unready -> isOlderThan(unready.getLastTransitionTime(), MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE, now));
     }
 
     /**

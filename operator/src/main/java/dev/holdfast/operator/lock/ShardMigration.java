@@ -131,7 +131,7 @@ final class ShardMigration {
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new LockLayout(
-                    waitingUnlessAlreadyWaiting(nodes, missing),
+                    withWaitingReasonIfAbsent(nodes, missing),
                     reportedShardCounts(pods).findAny().orElse(NO_SHARDS),
                     Optional.empty(),
                     lease);
@@ -145,7 +145,7 @@ final class ShardMigration {
             Waiting waiting = new Waiting(REASON_MODE_CHANGING, modeChangeMessage(lock, ofOtherMode.get(), allowed));
             return haveOldLeasesExpired(lock, ofOtherMode.get(), allowed)
                     ? new LockLayout(nodes, wanted, Optional.empty(), lease)
-                    : new LockLayout(waitingUnlessAlreadyWaiting(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
+                    : new LockLayout(withWaitingReasonIfAbsent(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
         }
         int used = isSharded
                 ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods))
@@ -153,7 +153,7 @@ final class ShardMigration {
         Duration longest = Collections.max(List.of(
                 lease,
                 file.flatMap(LockFile::leaseIn).orElse(lease),
-                recorded.orElseGet(() -> isSharded && mayHaveOtherLeaseDurations(lock, file, pods)
+                recorded.orElseGet(() -> isSharded && mayHeldLeaseDurationsDifferFromSpec(lock, file, pods)
                         ? maxLeaseDuration(file, nodes)
                         : lease)));
         if (used == wanted) {
@@ -180,7 +180,7 @@ final class ShardMigration {
      * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
      * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
      */
-    private static NodeSetResolution waitingUnlessAlreadyWaiting(NodeSetResolution nodes, Waiting reason) {
+    private static NodeSetResolution withWaitingReasonIfAbsent(NodeSetResolution nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 
@@ -260,7 +260,7 @@ final class ShardMigration {
      * Whether pods may hold leases of a different duration than the spec has now. This is used if the Secret records no
      * maximum lease duration, because an older operator wrote it or because it was deleted.
      */
-    private static boolean mayHaveOtherLeaseDurations(
+    private static boolean mayHeldLeaseDurationsDifferFromSpec(
             DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
         return (wasEdited && file.isPresent())

@@ -30,7 +30,7 @@ record SidecarCompatibility(boolean isLeaseLimitRequired, Optional<String> incom
      *
      * @param injectedImage the sidecar image that new pods get
      */
-    SidecarCompatibility next(String injectedImage, List<Pod> livePods) {
+    SidecarCompatibility updatedForCurrentSidecars(String injectedImage, List<Pod> livePods) {
         List<String> images =
                 livePods.stream().map(SidecarCompatibility::sidecarImageOf).toList();
         Optional<String> refusing = incompatibleImage

@@ -42,7 +42,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
      * count as a graceful release. The operator has to time this itself, because a pod that keeps other shards reports
      * no release time.
      */
-    private static final Duration SHARD_RELEASE_REPORT_WINDOW = Duration.ofSeconds(5);
+    private static final Duration MAX_REPORT_DELAY_FOR_GRACEFUL_SHARD_RELEASE = Duration.ofSeconds(5);
 
     private static final EndReason NO_RELEASE_REPORTED = new EndReason("Vanished", "it reported no release");
     private static final EndReason SIDECAR_CRASHED = new EndReason("Vanished", "its sidecar ended without a release");
@@ -101,7 +101,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .filter(it -> holder.isEmpty()
                         || Objects.equals(holder.get().uid(), it.getMetadata().getUid()));
         Instant since = parseTimeOrNow(term.since());
-        Instant noticed = pod.flatMap(this::notHeldReport)
+        Instant noticed = pod.flatMap(this::notHeldConditionSetBySidecar)
                 .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
                 .orElseGet(() -> parseTimeOrNow(null));
         Instant end = next.filter(noticed::isAfter).orElse(noticed);
@@ -136,14 +136,14 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return term;
         }
         Instant until = parseTimeOrNow(term.until());
-        if (!now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
+        if (!now.isAfter(until.plus(MAX_REPORT_DELAY_FOR_GRACEFUL_SHARD_RELEASE))
                 && pods.pod(term.pod())
                         .filter(pod -> ownsOtherShardsButNotThisOne(pod, term))
                         .isPresent()) {
             return SHARD_RELEASED.applyTo(term, until);
         }
         return pods.pod(term.pod())
-                .filter(pod -> notHeldReport(pod)
+                .filter(pod -> notHeldConditionSetBySidecar(pod)
                         .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
                         .filter(at -> !at.isBefore(parseTimeOrNow(term.since()))
                                 && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
@@ -158,11 +158,11 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
             // crash.
             String lastRenewal =
                     until.minus(spec.leaseDuration()).minus(TIMESTAMP_TOLERANCE).toString();
-            return !now.isAfter(until.plus(SHARD_RELEASE_REPORT_WINDOW))
+            return !now.isAfter(until.plus(MAX_REPORT_DELAY_FOR_GRACEFUL_SHARD_RELEASE))
                     ? SHARD_RELEASED
                     : LockHolders.hasSidecarExitedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
         }
-        Optional<PodCondition> report = notHeldReport(pod);
+        Optional<PodCondition> report = notHeldConditionSetBySidecar(pod);
         Cause cause = report.flatMap(
                         it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()))
                 .orElse(null);
@@ -233,7 +233,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /** The pod's condition, if its own sidecar, and not the operator, has set it to false. */
-    private Optional<PodCondition> notHeldReport(Pod pod) {
+    private Optional<PodCondition> notHeldConditionSetBySidecar(Pod pod) {
         return LockHolders.lockConditionOf(pods.lockName(), pod)
                 .filter(condition -> condition.getStatus().equals("False")
                         && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));

@@ -45,7 +45,7 @@ final class TrafficRouter {
      * of the API server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move
      * to whichever pod recovers or reports first.
      */
-    private static final Duration MARK_RETENTION_AFTER_OUTAGE = Duration.ofSeconds(40);
+    private static final Duration UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE = Duration.ofSeconds(40);
 
     /** Marks a pod as unreachable on the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
     interface UnreachableMarker {
@@ -72,7 +72,7 @@ final class TrafficRouter {
      * @param routeTo points the lock's Service and holder label at the given pods
      * @return the delay until the next call; empty if no timer is needed
      */
-    Optional<Duration> update(
+    Optional<Duration> routeTrafficAndMarkUnreachablePods(
             DistributedLock lock,
             LockHolders cached,
             Instant now,
@@ -113,7 +113,7 @@ final class TrafficRouter {
 
     /**
      * Marks the lock's unreachable pods in Redis, and removes the marks of the others. Returns whether any reachable
-     * pod stays marked because of {@link #MARK_RETENTION_AFTER_OUTAGE}.
+     * pod stays marked because of {@link #UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE}.
      */
     private synchronized boolean syncUnreachableMarks(
             String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {
@@ -131,7 +131,7 @@ final class TrafficRouter {
         UnreachableMarker marker = given.orElse(last.marker);
         List<Pod> unreachable = routing.unreachablePods();
         long retainMarksUntilNanos = livePodCount > 1 && unreachable.size() == livePodCount
-                ? now + MARK_RETENTION_AFTER_OUTAGE.toNanos()
+                ? now + UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE.toNanos()
                 : last.retainMarksUntilNanos;
         // After an outage, stop keeping the standbys marked as unreachable if a holder has recovered but is unready.
         // That holder needs a successor, and a successor that is still marked would pass the lock back.

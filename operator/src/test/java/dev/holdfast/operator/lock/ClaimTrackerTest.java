@@ -96,13 +96,13 @@ class ClaimTrackerTest {
         endedTokens.add(100L);
         report("a", "Campaigning", "no pod holds it");
         compare();
-        ClaimTracker.ReportSnapshot before = watch.beginRead(now);
+        ClaimTracker.ReportSnapshot before = watch.beginRedisRead(now);
         hold("a", 100, 0);
         compare();
-        watch.completeRead(before, nodes, now);
+        watch.completeRedisRead(before, nodes, now);
 
         now += lease.toNanos();
-        watch.completeRead(watch.beginRead(now), nodes, now);
+        watch.completeRedisRead(watch.beginRedisRead(now), nodes, now);
 
         assertThat(compare().leases()).hasSize(1);
     }
@@ -228,13 +228,13 @@ class ClaimTrackerTest {
         LockHolders shown = compare();
         for (long tick = 0; tick < time.dividedBy(TICK); tick++) {
             now += TICK.toNanos();
-            if (watch.expireRenewals(now)) {
+            if (watch.forgetOldRenewalsOfUnreportedLeases(now)) {
                 shown = compare();
             }
-            if (watch.isReadDue(now)) {
+            if (watch.isRedisReadDue(now)) {
                 readings++;
-                ClaimTracker.ReportSnapshot before = watch.beginRead(now);
-                if (hasQuorum && watch.completeRead(before, nodes, now)) {
+                ClaimTracker.ReportSnapshot before = watch.beginRedisRead(now);
+                if (hasQuorum && watch.completeRedisRead(before, nodes, now)) {
                     shown = compare();
                 }
             }
@@ -243,7 +243,7 @@ class ClaimTrackerTest {
     }
 
     private LockHolders compare() {
-        return watch.updateAndCheckReports(LockHolders.of("books", List.copyOf(pods.values())), lease, 2);
+        return watch.storeReportsAndDropStaleClaims(LockHolders.of("books", List.copyOf(pods.values())), lease, 2);
     }
 
     private void hold(String pod, long token, int slot) {

@@ -65,6 +65,6 @@ class ClaimVerifierTest {
         lock.getMetadata().setNamespace(set);
         Pod pod = ShardedPods.running("orders-1", ShardedPods.AFTER_LOCK_CREATION, "");
         NodeSetInUse nodes = new NodeSetInUse(new ResourceID(set, set), set, Optional.empty());
-        check.checkClaims(lock, Optional.of(nodes), LockHolders.of("orders", Set.of(pod)), 1);
+        check.dropStaleClaimsAndScheduleRedisCheck(lock, Optional.of(nodes), LockHolders.of("orders", Set.of(pod)), 1);
     }
 }

@@ -22,20 +22,20 @@ class SidecarCompatibilityTest {
 
     @Test
     void limitIsRequiredOnceAllPodsHaveTheInjectedImage() {
-        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("sidecar:1", 0)))
+        assertThat(SidecarCompatibility.ANY_VERSION.updatedForCurrentSidecars(NEW, pod("sidecar:1", 0)))
                 .isEqualTo(SidecarCompatibility.ANY_VERSION);
-        assertThat(SidecarCompatibility.ANY_VERSION.next(NEW, pod("mirror.example/sidecar:2", 0)))
+        assertThat(SidecarCompatibility.ANY_VERSION.updatedForCurrentSidecars(NEW, pod("mirror.example/sidecar:2", 0)))
                 .isEqualTo(REQUIRED);
-        assertThat(REQUIRED.next("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);
+        assertThat(REQUIRED.updatedForCurrentSidecars("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);
     }
 
     @Test
     void sidecarThatRefusesTheFileGetsAnotherUntilItsImageIsGone() {
-        SidecarCompatibility relaxed = REQUIRED.next("sidecar:1", pod("sidecar:1", 2));
+        SidecarCompatibility relaxed = REQUIRED.updatedForCurrentSidecars("sidecar:1", pod("sidecar:1", 2));
 
         assertThat(relaxed).isEqualTo(new SidecarCompatibility(false, Optional.of("sidecar:1")));
-        assertThat(relaxed.next("sidecar:1", List.of())).isEqualTo(relaxed);
-        assertThat(relaxed.next(NEW, pod("sidecar:1", 0))).isEqualTo(relaxed);
-        assertThat(relaxed.next(NEW, pod(NEW, 0))).isEqualTo(REQUIRED);
+        assertThat(relaxed.updatedForCurrentSidecars("sidecar:1", List.of())).isEqualTo(relaxed);
+        assertThat(relaxed.updatedForCurrentSidecars(NEW, pod("sidecar:1", 0))).isEqualTo(relaxed);
+        assertThat(relaxed.updatedForCurrentSidecars(NEW, pod(NEW, 0))).isEqualTo(REQUIRED);
     }
 }

@@ -220,7 +220,7 @@ class TrafficRouterTest {
                 marked.add(pod);
             }
         };
-        return trafficRouter.update(
+        return trafficRouter.routeTrafficAndMarkUnreachablePods(
                 lock,
                 pods,
                 NOW,

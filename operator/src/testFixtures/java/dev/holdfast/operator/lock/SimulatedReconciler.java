@@ -97,12 +97,12 @@ final class SimulatedReconciler {
     private void readRedis() {
         ClaimTracker watch = claims;
         long now = world.time().nanos();
-        if (watch != null && watch.expireRenewals(now)) {
+        if (watch != null && watch.forgetOldRenewalsOfUnreportedLeases(now)) {
             onEvent();
         }
-        if (watch != null && watch.isReadDue(now)) {
-            ClaimTracker.ReportSnapshot reportSnapshot = watch.beginRead(now);
-            if (reachesRedis() && watch.completeRead(reportSnapshot, world.redis(), now)) {
+        if (watch != null && watch.isRedisReadDue(now)) {
+            ClaimTracker.ReportSnapshot reportSnapshot = watch.beginRedisRead(now);
+            if (reachesRedis() && watch.completeRedisRead(reportSnapshot, world.redis(), now)) {
                 onEvent();
             }
         }
@@ -148,7 +148,7 @@ final class SimulatedReconciler {
     }
 
     private LockHolders readHolders(DistributedLock lock) {
-        LockHolders rest = ClaimVerifier.applyEarlierCheckResults(lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders rest = ClaimVerifier.applyRedisCheckResultsFromStatus(lock, LockHolders.of(LOCK, caches.pods));
         if (claims == null) {
             claims = new ClaimTracker(
                     NODES,
@@ -156,7 +156,7 @@ final class SimulatedReconciler {
                     rest.renewingUnreportedHolders(),
                     world.time().nanos());
         }
-        LockHolders checked = claims.updateAndCheckReports(
+        LockHolders checked = claims.storeReportsAndDropStaleClaims(
                 rest, lock.getSpec().leaseDuration(), lock.getSpec().holders());
         return world.bug() == PlantedBug.NO_ROUTE_BY_REDIS
                 ? checked.withRedisCheckResults(_ -> false, checked.unreportedHolders(), Set.of())
@@ -169,7 +169,7 @@ final class SimulatedReconciler {
             Optional<TrafficRouter.UnreachableMarker> marker,
             boolean isHandingOver) {
         trafficRouter
-                .update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
+                .routeTrafficAndMarkUnreachablePods(lock, holders, world.time().instant(), marker, (pods, targets) -> {
                     if (isHandingOver && targets.isEmpty()) {
                         requeue(LockHolders.HANDOVER_GRACE_PERIOD);
                     } else {
@@ -194,7 +194,7 @@ final class SimulatedReconciler {
             return;
         }
         syncedVersion = caches.podsVersion;
-        LockHolders holders = ClaimVerifier.applyEarlierCheckResults(caches.lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
