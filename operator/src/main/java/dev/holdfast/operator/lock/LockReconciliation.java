@@ -267,10 +267,10 @@ final class LockReconciliation {
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
         NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentLockFile);
-        nodes = SharingRules.blockUnlessLockNamesSharedSet(
+        nodes = SharingRules.blockIfSharedSetReferenceIsMissing(
                 nodes, missingSharedSetReference, lockFileIfSecretHasOwner);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, lockFileIfSecretHasOwner);
-        nodes = SharingRules.isFirstConfigurationFor(nodes, lockFileIfSecretHasOwner)
+        nodes = SharingRules.isFirstLockFileForNodes(nodes, lockFileIfSecretHasOwner)
                 ? dependencies.nodeSetSelector.checkLockIsNotSharedElsewhere(lock, nodes)
                 : nodes;
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
@@ -364,7 +364,7 @@ final class LockReconciliation {
         // reconcile again soon.
         if (crossClusterStatus
                 .handover()
-                .filter(it -> it.isUnrecordedRequest(lock))
+                .filter(it -> it.isRequestedButNotYetInStatus(lock))
                 .isPresent()) {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }

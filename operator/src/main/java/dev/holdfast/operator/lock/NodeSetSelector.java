@@ -130,7 +130,7 @@ final class NodeSetSelector {
                         .list()
                         .getItems()
                 : known.list(namespace, _ -> true).toList();
-        return SharingRules.checkLockNamesSharedSet(
+        return SharingRules.checkForMissingSharedSetReference(
                 lock,
                 sets,
                 set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
@@ -154,10 +154,10 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(set -> SharingRules.checkReportIsPublished(set, sharedSets.publishedNote(set, name)).stream())
+                .flatMap(set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(set, sharedSets.publishedNote(set, name)).stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.checkLockNamesSharedSet(
+                .or(() -> SharingRules.checkForMissingSharedSetReference(
                         lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .findNodeSetName(namespace, name)

@@ -40,7 +40,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
     }
 
     /** Whether a hand-over is now requested, and the lock's status has not recorded that yet. */
-    public boolean isUnrecordedRequest(DistributedLock lock) {
+    public boolean isRequestedButNotYetInStatus(DistributedLock lock) {
         return reason.equals(REASON_REQUESTED) && !fromStatus(lock).equals(Optional.of(this));
     }
 
@@ -111,11 +111,11 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                             null,
                             StandbyReadyCondition.REASON_NO_STANDBY,
                             "the request waits until cluster " + cluster + " has a candidate")
-                    : awaitingHolder(requestText, lease);
+                    : awaitingReleaseByHolder(requestText, lease);
         });
     }
 
-    private static ClusterHandover awaitingHolder(String requestText, ActiveLease lease) {
+    private static ClusterHandover awaitingReleaseByHolder(String requestText, ActiveLease lease) {
         return of(
                 requestText,
                 lease.token(),

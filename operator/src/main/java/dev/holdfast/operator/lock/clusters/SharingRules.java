@@ -57,7 +57,7 @@ public final class SharingRules {
      * @param sets the node sets of the lock's namespace
      * @param otherClusterReports returns what the other clusters of a set report about this lock
      */
-    public static Optional<Waiting> checkLockNamesSharedSet(
+    public static Optional<Waiting> checkForMissingSharedSetReference(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> otherClusterReports) {
         List<RedisNodeSet> shared = sets.stream()
                 .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty())
@@ -93,7 +93,7 @@ public final class SharingRules {
      * For a lock that runs on other Redis nodes than this shared node set, returns a reason to wait until this cluster
      * has told the other clusters so, in a report on the set (rule 3 of this class).
      */
-    public static Optional<Waiting> checkReportIsPublished(RedisNodeSet set, Optional<String> published) {
+    public static Optional<Waiting> checkOtherClustersKnowLockUsesOtherNodes(RedisNodeSet set, Optional<String> published) {
         return published
                         .map(ClusterLockReport::parse)
                         .filter(ClusterLockReport.OnOtherNodes.class::isInstance)
@@ -121,7 +121,7 @@ public final class SharingRules {
      * given result is returned unchanged if the lock already has a configuration, or is waiting for a node set
      * migration.
      */
-    public static NodeSetResolution blockUnlessLockNamesSharedSet(
+    public static NodeSetResolution blockIfSharedSetReferenceIsMissing(
             NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
@@ -142,7 +142,7 @@ public final class SharingRules {
         if (!(nodes instanceof Ready ready) || ready.nodes().sharing().isEmpty()) {
             return nodes;
         }
-        boolean isFirst = isFirstConfigurationFor(nodes, configuration);
+        boolean isFirst = isFirstLockFileForNodes(nodes, configuration);
         return checkSpecIsShareable(lock)
                 .or(() -> sharedLock
                         .flatMap(SharedLock::localClusterExclusionReason)
@@ -153,7 +153,7 @@ public final class SharingRules {
     }
 
     /** Whether the lock is about to get its first configuration for these nodes. */
-    public static boolean isFirstConfigurationFor(NodeSetResolution nodes, Optional<String> configuration) {
+    public static boolean isFirstLockFileForNodes(NodeSetResolution nodes, Optional<String> configuration) {
         return nodes instanceof Ready ready
                 && !configuration
                         .flatMap(text -> LockFile.uidIn(Json.parseObject(text)))
