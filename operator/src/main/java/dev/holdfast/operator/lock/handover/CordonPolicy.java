@@ -13,16 +13,16 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
-        return cordonSettleTimes(succession);
+    public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
+        return cordonChangeDelayEndTimes(succession);
     }
 
     /**
-     * For each pod of the lock, the time at which {@link CordonState#SETTLE_DELAY} has passed since its Kubernetes node
+     * For each pod of the lock, the time at which {@link CordonState#HANDOVER_DELAY_AFTER_CORDON_CHANGE} has passed since its Kubernetes node
      * was last cordoned or uncordoned.
      */
-    static Stream<Instant> cordonSettleTimes(Succession succession) {
-        return succession.rankedPods().stream().map(pod -> pod.cordon().settledAt());
+    static Stream<Instant> cordonChangeDelayEndTimes(Succession succession) {
+        return succession.rankedPods().stream().map(pod -> pod.cordon().handoverAllowedAt());
     }
 
     @Override
@@ -36,7 +36,7 @@ final class CordonPolicy implements HandoverPolicy {
      * otherwise move back and forth between the two pods.
      */
     @Override
-    public boolean waitsForBackoff(PodFailure failure) {
+    public boolean mustFailedPodWaitForBackoff(PodFailure failure) {
         return failure.wasReplacedByCordonedPod();
     }
 }

@@ -17,9 +17,9 @@ public record CordonState(boolean isCordoned, Instant changedAt) {
      * Kubernetes nodes, one after another. A lock that reacted to the first change could move to a node that is
      * cordoned a moment later.
      */
-    static final Duration SETTLE_DELAY = Duration.ofSeconds(3);
+    static final Duration HANDOVER_DELAY_AFTER_CORDON_CHANGE = Duration.ofSeconds(3);
 
-    Instant settledAt() {
-        return changedAt.plus(SETTLE_DELAY);
+    Instant handoverAllowedAt() {
+        return changedAt.plus(HANDOVER_DELAY_AFTER_CORDON_CHANGE);
     }
 }

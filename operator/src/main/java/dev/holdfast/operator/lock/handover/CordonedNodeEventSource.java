@@ -52,7 +52,7 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
 
     /**
      * The cordon state by Kubernetes node name. An uncordoned node's entry is needed only for {@link
-     * CordonState#SETTLE_DELAY}, and is then discarded.
+     * CordonState#HANDOVER_DELAY_AFTER_CORDON_CHANGE}, and is then discarded.
      */
     private final Map<String, CordonState> cordonStateByNodeName = new ConcurrentHashMap<>();
 
@@ -167,7 +167,7 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
         cordonStateByNodeName
                 .values()
                 .removeIf(cordonState ->
-                        !cordonState.isCordoned() && cordonState.settledAt().isBefore(wallClock.instant()));
+                        !cordonState.isCordoned() && cordonState.handoverAllowedAt().isBefore(wallClock.instant()));
         refreshCordonState(kubernetesNode);
         if (isRunning()) {
             locksOnKubernetesNode.apply(kubernetesNode).distinct().forEach(this::propagateEvent);

@@ -23,7 +23,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder);
 
     /** The end times of this cause's delays. The pod may be named as successor once all of them have passed. */
-    Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod);
+    Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod);
 
     /**
      * Whether the pods' revisions must be read from the API server, because this cause may move the lock from the holder.
@@ -39,10 +39,10 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
 
     /**
      * Whether this cause requests a hand-over even if a user has already requested one, or if losing the lock would
-     * harm the holder (see {@link RankedPod#whyHandoverIsHarmful}). Even a mandatory cause does not replace the
+     * harm the holder (see {@link RankedPod#whyLosingLockWouldBeHarmful}). Even a mandatory cause does not replace the
      * operator's own pending request for a non-mandatory cause.
      */
-    default boolean isMandatory() {
+    default boolean overridesUserRequestAndHarmCheck() {
         return false;
     }
 
@@ -58,7 +58,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
      * Whether a pod that has failed before may be named as successor for this cause only after its backoff. That is the
      * default, because the lock would otherwise return at once to the pod that it was just taken from.
      */
-    default boolean waitsForBackoff(PodFailure failure) {
+    default boolean mustFailedPodWaitForBackoff(PodFailure failure) {
         return true;
     }
 

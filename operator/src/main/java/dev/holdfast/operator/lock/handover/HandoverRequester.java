@@ -110,7 +110,7 @@ public final class HandoverRequester {
                 .readLock(lock)
                 .map(current -> plan(
                         current,
-                        withoutLostStandbys(liveReads.readPods(cached.pods())),
+                        withoutStandbysOnLostKubernetesNodes(liveReads.readPods(cached.pods())),
                         confirmedCordons,
                         new ApplyErrors()));
     }
@@ -119,7 +119,7 @@ public final class HandoverRequester {
      * Removes the standbys with a readiness gate whose Kubernetes node is lost. Such a pod is never Ready, so only the
      * status of its Kubernetes node reveals the loss.
      */
-    private LockHolders withoutLostStandbys(LockHolders pods) {
+    private LockHolders withoutStandbysOnLostKubernetesNodes(LockHolders pods) {
         List<Pod> gated = pods.livePods().stream()
                 .filter(pod -> LockHolders.hasReadinessGate(pods.lockName(), pod)
                         && !pods.holderPods().contains(pod))
@@ -149,7 +149,7 @@ public final class HandoverRequester {
     /** The delay after which the plan must be recomputed even if no pod changes. */
     public Optional<Duration> requeueDelay(Succession succession) {
         Stream<Instant> proven = succession.pods().leases().stream()
-                .filter(heldLease -> holderStillHasNomination(succession, heldLease))
+                .filter(heldLease -> holderStillHasSuccessorAnnotation(succession, heldLease))
                 .map(heldLease -> succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
         Optional<Instant> eviction = succession.dueHandovers().stream()
@@ -180,7 +180,7 @@ public final class HandoverRequester {
                 return;
             }
         }
-        Optional<RankedPod> replaced = plannedHandover.replacedSuccessor();
+        Optional<RankedPod> replaced = plannedHandover.failedSuccessorOfEarlierRequest();
         String why = replaced.map(pod -> pod.name() + " was named as successor, but cannot work")
                 .orElse(heldLease.pod().getMetadata().getName()
                         + ' '
@@ -206,7 +206,7 @@ public final class HandoverRequester {
                 .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotationName(pods.lockName())));
         String annotation = Nomination.annotationName(pods.lockName());
         for (HeldLease heldLease : pods.leases()) {
-            if (holderStillHasNomination(succession, heldLease)
+            if (holderStillHasSuccessorAnnotation(succession, heldLease)
                     && !succession
                             .heldSince(heldLease)
                             .plus(Succession.STABILIZATION_PERIOD)
@@ -239,7 +239,7 @@ public final class HandoverRequester {
      * Whether the holder still has the annotation from when the operator named it as successor. The annotation is
      * removed once the holder has kept the lock for {@link Succession#STABILIZATION_PERIOD}.
      */
-    private static boolean holderStillHasNomination(Succession succession, HeldLease heldLease) {
+    private static boolean holderStillHasSuccessorAnnotation(Succession succession, HeldLease heldLease) {
         return Nomination.of(succession.pods().lockName(), heldLease.pod()).isPresent();
     }
 

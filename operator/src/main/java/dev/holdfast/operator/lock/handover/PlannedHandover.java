@@ -23,12 +23,12 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
      * The name of the annotation in which the operator keeps a copy of its own request. The copy identifies the author,
      * because a user may overwrite the request and name another pod for the same token.
      */
-    private static String requestCopyAnnotation(String lock) {
+    private static String operatorRequestCopyAnnotationName(String lock) {
         return "requested.holdfast.dev/" + lock;
     }
 
     static boolean isFromOperator(String lock, Pod holder, ResignRequest request) {
-        return request.text().equals(holder.getMetadata().getAnnotations().get(requestCopyAnnotation(lock)));
+        return request.text().equals(holder.getMetadata().getAnnotations().get(operatorRequestCopyAnnotationName(lock)));
     }
 
     ResignRequest resignRequest() {
@@ -36,7 +36,7 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
     }
 
     /** The failed successor of an earlier request, if this hand-over replaces one. */
-    Optional<RankedPod> replacedSuccessor() {
+    Optional<RankedPod> failedSuccessorOfEarlierRequest() {
         return failedPod.filter(pod -> !pod.isHolderOf(heldLease));
     }
 
@@ -60,7 +60,7 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
                 heldLease.pod(),
                 Map.of(
                         PodContract.resignAnnotation(lock), resignRequest().text(),
-                        requestCopyAnnotation(lock), resignRequest().text(),
+                        operatorRequestCopyAnnotationName(lock), resignRequest().text(),
                         PodContract.rolloutAnnotation(lock), cause.annotationValue(heldLease.token()))));
         return patches;
     }

@@ -24,9 +24,9 @@ final class PreferencePolicy implements HandoverPolicy {
      * uncordoned.
      */
     @Override
-    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.concat(
-                CordonPolicy.cordonSettleTimes(succession),
+                CordonPolicy.cordonChangeDelayEndTimes(succession),
                 Stream.of(
                         pod.readySince().plus(STABILIZATION_PERIOD),
                         succession.heldSince(heldLease).plus(STABILIZATION_PERIOD)));

@@ -101,7 +101,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
     private static PreferredCondition explainDelayedHandover(
             Succession succession, HeldLease heldLease, RankedPod pod) {
         RankedPod holder = succession.holder(heldLease);
-        Optional<String> whyHarmful = holder.whyHandoverIsHarmful();
+        Optional<String> whyHarmful = holder.whyLosingLockWouldBeHarmful();
         if (whyHarmful.isPresent()) {
             return new PreferredCondition(
                     "HolderCannotMove",

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  *
  * @param workloadUid see {@link Revisions#workloadUid}
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
- * @param wouldYieldLock whether its sidecar would pass the lock on, because only the applications of other pods request it
+ * @param wouldYieldLockAsUnused whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
 record RankedPod(
         Pod pod,
@@ -26,7 +26,7 @@ record RankedPod(
         boolean hasOutdatedRevision,
         String workloadUid,
         int preferenceRank,
-        boolean wouldYieldLock) {
+        boolean wouldYieldLockAsUnused) {
 
     /**
      * Orders pods as successors, the best first: uncordoned, then of the newest revision, then by their rank in {@code
@@ -55,7 +55,7 @@ record RankedPod(
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
         }
-        return whyCannotWork(pods.lockName())
+        return whyWouldDoNoWorkAsHolder(pods.lockName())
                 .or(() -> pods.isCampaigning(pod)
                         ? Optional.empty()
                         : Optional.of("its sidecar does not campaign; see the pod's condition "
@@ -66,7 +66,7 @@ record RankedPod(
      * Why this pod would do no work even if it acquired the lock, as a clause for a status message. Empty if it would
      * work. These reasons are a subset of those of {@link #whyCannotTakeOver}.
      */
-    Optional<String> whyCannotWork(String lock) {
+    Optional<String> whyWouldDoNoWorkAsHolder(String lock) {
         if (!startsWhenHeld() && containersReadyConditionIfTrue().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
@@ -80,7 +80,7 @@ record RankedPod(
         if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
-        return wouldYieldLock ? Optional.of("its application has never asked for the lock") : Optional.empty();
+        return wouldYieldLockAsUnused ? Optional.of("its application has never asked for the lock") : Optional.empty();
     }
 
     /**
@@ -133,7 +133,7 @@ record RankedPod(
      * Why it would be harmful to take the lock from this pod while it keeps running, as a clause for a status message.
      * Empty if a hand-over is harmless. A rollout requests one regardless; see {@link RolloutHolderEvictor}.
      */
-    Optional<String> whyHandoverIsHarmful() {
+    Optional<String> whyLosingLockWouldBeHarmful() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));
         if (startsWhenHeld() && !stops) {
             return Optional.of("its containers would run on without the lock; set holdfast.dev/on-lost: Stop beside"

@@ -22,7 +22,7 @@ final class RolloutPolicy implements HandoverPolicy {
     @Override
     public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return needsHandoverBeforeOldPodStops(succession, pod)
-                && !shouldWaitForWorker(succession, pod, holder)
+                && !shouldWaitForNewPodToRequestLock(succession, pod, holder)
                 && holder.hasOutdatedRevision()
                 && !pod.hasOutdatedRevision()
                 && pod.workloadUid().equals(holder.workloadUid())
@@ -46,7 +46,7 @@ final class RolloutPolicy implements HandoverPolicy {
      * Whether the hand-over should wait because the holder has a worker and the new pod has none yet, so the new pod may be
      * hanging. A rollout with a readiness gate does not wait, because it needs the hand-over to complete.
      */
-    private static boolean shouldWaitForWorker(Succession succession, RankedPod pod, RankedPod holder) {
+    private static boolean shouldWaitForNewPodToRequestLock(Succession succession, RankedPod pod, RankedPod holder) {
         String lock = succession.pods().lockName();
         return succession.spec().exposure().readinessGate() == ReadinessGate.Off
                 && LockHolders.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
@@ -54,7 +54,7 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     @Override
-    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.empty();
     }
 
@@ -93,7 +93,7 @@ final class RolloutPolicy implements HandoverPolicy {
 
     /** A rollout's hand-over is mandatory, because the rollout could not finish if the holder kept the lock. */
     @Override
-    public boolean isMandatory() {
+    public boolean overridesUserRequestAndHarmCheck() {
         return true;
     }
 

@@ -57,7 +57,7 @@ public record Succession(
     static final Duration STABILIZATION_PERIOD = Duration.ofMinutes(5);
 
     /** The failure counts of all pods are reset this long after the last backoff of any pod has ended. */
-    private static final Duration FAILURE_RESET_DELAY = Duration.ofHours(1);
+    private static final Duration POD_FAILURE_COUNT_RESET_DELAY = Duration.ofHours(1);
 
     /**
      * Ranks the lock's pods and creates the plan.
@@ -87,7 +87,7 @@ public record Succession(
 
     private static List<RankedPod> rankPods(
             DistributedLockSpec spec, LockHolders pods, Function<Pod, CordonState> cordons, Revisions revisions) {
-        Predicate<Pod> wouldYieldLock = wouldYieldLock(spec, pods);
+        Predicate<Pod> wouldYieldLockAsUnused = wouldYieldLockAsUnused(spec, pods);
         return pods.livePods().stream()
                 .map(pod -> new RankedPod(
                         pod,
@@ -95,7 +95,7 @@ public record Succession(
                         revisions.isOutdated(pod.getMetadata().getName()),
                         revisions.workloadUid(pod.getMetadata().getName()),
                         Preference.rank(spec.preferred(), pod.getMetadata().getLabels()),
-                        wouldYieldLock.test(pod)))
+                        wouldYieldLockAsUnused.test(pod)))
                 .sorted(RankedPod.BEST_FIRST)
                 .toList();
     }
@@ -104,7 +104,7 @@ public record Succession(
      * Returns a test for whether a pod's sidecar would yield the lock by itself, because its application has never
      * requested the lock while the application of another pod is requesting it.
      */
-    public static Predicate<Pod> wouldYieldLock(DistributedLockSpec spec, LockHolders pods) {
+    public static Predicate<Pod> wouldYieldLockAsUnused(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
                         .anyMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod)
@@ -139,7 +139,7 @@ public record Succession(
             HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
         return applicableCauses(heldLease)
                 .flatMap(cause -> successorCandidates(heldLease, cause)
-                        .filter(pod -> isAvailableAsSuccessor.test(pod) && isDue(heldLease, pod, cause))
+                        .filter(pod -> isAvailableAsSuccessor.test(pod) && isHandoverDue(heldLease, pod, cause))
                         .map(pod ->
                                 new PlannedHandover(heldLease, pod, cause, holderIfCountedAsFailed(heldLease, cause))))
                 .findFirst();
@@ -166,7 +166,7 @@ public record Succession(
                         .filter(pod -> pod.name().equals(request.successor()))
                         .findAny())
                 .filter(pod -> !pod.isHolderOf(heldLease)
-                        && pod.whyCannotWork(pods.lockName()).isPresent());
+                        && pod.whyWouldDoNoWorkAsHolder(pods.lockName()).isPresent());
         return pendingHandoverCause(heldLease).filter(_ -> failed.isPresent()).map(cause -> {
             RankedPod successor = rankedPods.stream()
                     .filter(pod -> isAvailableAsSuccessor.test(pod)
@@ -194,7 +194,7 @@ public record Succession(
         boolean haveExpired = failed.stream()
                 .flatMap(pod -> PodFailure.of(pods.lockName(), pod).stream())
                 .allMatch(failure ->
-                        failure.backoffEnd().plus(FAILURE_RESET_DELAY).isBefore(now));
+                        failure.backoffEnd().plus(POD_FAILURE_COUNT_RESET_DELAY).isBefore(now));
         return haveExpired ? failed : List.of();
     }
 
@@ -230,14 +230,14 @@ public record Succession(
 
     /** The causes that may move the lock from this holder, the most urgent first. */
     private Stream<HandoverCause> applicableCauses(HeldLease heldLease) {
-        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).isMandatory();
+        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).overridesUserRequestAndHarmCheck();
         if (isHolderTerminating(heldLease)
                 || pendingHandoverCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
         return pendingRequest(heldLease).isPresent()
-                        || holder(heldLease).whyHandoverIsHarmful().isPresent()
+                        || holder(heldLease).whyLosingLockWouldBeHarmful().isPresent()
                 ? all.filter(isMandatory)
                 : all;
     }
@@ -251,7 +251,7 @@ public record Succession(
                         && pod.whyCannotTakeOver(pods).isEmpty());
     }
 
-    private boolean isDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
+    private boolean isHandoverDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
         return !earliestHandoverTime(heldLease, pod, cause).isAfter(now)
                 && !HandoverPolicy.of(cause).isExcludedAsSuccessor(this, heldLease, pod);
     }
@@ -264,14 +264,14 @@ public record Succession(
         if (policy.backsOffFailedSuccessors()) {
             failedNomination(heldLease, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
         }
-        policy.delayEndTimes(this, heldLease, pod).forEach(waits::add);
+        policy.handoverDelayEndTimes(this, heldLease, pod).forEach(waits::add);
         return Collections.max(waits);
     }
 
     /** When the backoff of the pod's {@link PodFailure} ends. Empty if it has none, or if this cause ignores it. */
     Optional<Instant> backoffEnd(RankedPod pod, HandoverCause cause) {
         return PodFailure.of(pods.lockName(), pod.pod())
-                .filter(HandoverPolicy.of(cause)::waitsForBackoff)
+                .filter(HandoverPolicy.of(cause)::mustFailedPodWaitForBackoff)
                 .map(PodFailure::backoffEnd);
     }
 

@@ -27,7 +27,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
     /** A holder that turns unready within this time of the start of its term may be warming up, unless it is crash-looping. */
-    private static final Duration WARM_UP_DETECTION_WINDOW = Duration.ofMinutes(1);
+    private static final Duration MAX_TERM_AGE_TO_TREAT_UNREADY_AS_WARM_UP = Duration.ofMinutes(1);
 
     /** How long a holder that may be warming up keeps the lock after it has turned unready. */
     private static final Duration WARM_UP_TIMEOUT = Duration.ofMinutes(10);
@@ -50,11 +50,11 @@ final class UnreadyPolicy implements HandoverPolicy {
         }
         return holder.runsOnlyAsHolder(succession.pods().lockName())
                 ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
-                : holder.whyHandoverIsHarmful();
+                : holder.whyLosingLockWouldBeHarmful();
     }
 
     @Override
-    public Stream<Instant> delayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         // Delay a hand-over to a recent former holder. If its readiness probe passes only while it holds the lock, it
         // still looks ready for a while after its term.
         Optional<Instant> staleReadinessEnd = succession
@@ -88,7 +88,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     /** Until when an unready holder may be warming up. Empty if it did not turn unready early in its term, or is crash-looping. */
     private static Optional<Instant> warmUpEnd(Succession succession, HeldLease heldLease) {
         return turnedUnreadyInTermAt(succession, heldLease)
-                .filter(termStart(succession, heldLease).plus(WARM_UP_DETECTION_WINDOW)::isAfter)
+                .filter(termStart(succession, heldLease).plus(MAX_TERM_AGE_TO_TREAT_UNREADY_AS_WARM_UP)::isAfter)
                 .filter(_ -> !succession.holder(heldLease).isCrashLooping())
                 .map(since -> since.plus(WARM_UP_TIMEOUT));
     }

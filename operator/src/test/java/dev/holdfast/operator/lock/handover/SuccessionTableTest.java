@@ -65,7 +65,7 @@ class SuccessionTableTest {
                         .map(RankedPod::name))
                 .containsExactlyElementsOf(given.successors());
         assertThat(plan.holder(plan.pods().leases().getFirst())
-                        .whyHandoverIsHarmful()
+                        .whyLosingLockWouldBeHarmful()
                         .isPresent())
                 .isEqualTo(given.harmful());
     }
