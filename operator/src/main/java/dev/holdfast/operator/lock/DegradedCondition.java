@@ -203,7 +203,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
 
     private static Optional<DegradedCondition> detectHolderWithoutLiveWorker(LockHolders pods) {
         return pods.holderPods().stream()
-                .filter(pod -> LockHolders.lacksWorker(pods.lockName(), pod))
+                .filter(pod -> LockHolders.reportsNoLiveWorker(pods.lockName(), pod))
                 .findFirst()
                 .map(pod -> ofHolder(
                         "HolderWithoutWorker",

@@ -325,7 +325,7 @@ final class LockReconciliation {
             LockHolders holders, Optional<TrafficRouter.UnreachableMarker> marker, boolean isHandoverInProgress) {
         BiConsumer<LockHolders, List<Pod>> expose = (pods, targets) -> {
             if (isHandoverInProgress && targets.isEmpty()) {
-                requeueDelays.add(LockHolders.HANDOVER_GRACE_PERIOD);
+                requeueDelays.add(LockHolders.TRAFFIC_RETENTION_DURING_HANDOVER);
             } else {
                 dependencies.resourceApplier.updateEndpointsAndLabels(lock, pods, targets, errors, context);
             }

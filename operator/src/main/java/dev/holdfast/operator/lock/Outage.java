@@ -191,7 +191,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
             return Optional.of("waits for an earlier lock of its list; see who holds that lock");
         }
         boolean isFailing = LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)
-                || LockHolders.lacksWorker(lock, pod)
+                || LockHolders.reportsNoLiveWorker(lock, pod)
                 || (LockHolders.runsUnderHoldfastRun(lock, pod)
                         && conditionIfFalse("ContainersReady", pod).isPresent());
         return isFailing ? Optional.of("is failing; read its log") : Optional.empty();

@@ -171,7 +171,7 @@ final class SimulatedReconciler {
         trafficRouter
                 .routeTrafficAndMarkUnreachablePods(lock, holders, world.time().instant(), marker, (pods, targets) -> {
                     if (isHandingOver && targets.isEmpty()) {
-                        requeue(LockHolders.HANDOVER_GRACE_PERIOD);
+                        requeue(LockHolders.TRAFFIC_RETENTION_DURING_HANDOVER);
                     } else {
                         writes.expose(pods, targets);
                     }

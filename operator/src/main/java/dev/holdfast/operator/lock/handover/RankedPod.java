@@ -73,7 +73,7 @@ record RankedPod(
         if (LockHolders.isOnLostKubernetesNode(pod)) {
             return Optional.of("its Kubernetes node does not answer");
         }
-        if (LockHolders.lacksWorker(lock, pod)) {
+        if (LockHolders.reportsNoLiveWorker(lock, pod)) {
             return Optional.of("all its workers have ended or are silent");
         }
         // With WhenHeld, the containers may be down only because the pod lacks the lock.

@@ -72,7 +72,7 @@ public record LockHolders(
      * How long the Service and the holder label stay on the last holder after a release, while the operator waits for
      * the next holder. The real wait is one to two seconds, because the timestamps of conditions have whole seconds.
      */
-    public static final Duration HANDOVER_GRACE_PERIOD = Duration.ofSeconds(2);
+    public static final Duration TRAFFIC_RETENTION_DURING_HANDOVER = Duration.ofSeconds(2);
 
     /**
      * A lease that a pod reports in its condition.
@@ -245,7 +245,7 @@ public record LockHolders(
     /** Advice for the user on what to do if the lock has no candidates. */
     public String noCandidatesAdvice() {
         return livePods.stream()
-                .filter(LockHolders::runsWithoutInjection)
+                .filter(LockHolders::isRunningWithoutInjectedSidecar)
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(name -> "pod " + name + " has no sidecar, because it is older than its label or than the"
@@ -261,7 +261,7 @@ public record LockHolders(
                 && !isSidecarRunning(pod);
     }
 
-    private static boolean runsWithoutInjection(Pod pod) {
+    private static boolean isRunningWithoutInjectedSidecar(Pod pod) {
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())
                 && sidecarStatus(pod).findAny().isEmpty();
@@ -290,7 +290,7 @@ public record LockHolders(
                 .filter(condition -> condition.getType().equals("Held"))
                 .anyMatch(held -> held.getStatus().equals("True")
                         || isBetween(
-                                Instant.parse(held.getLastTransitionTime()), now.minus(HANDOVER_GRACE_PERIOD), now));
+                                Instant.parse(held.getLastTransitionTime()), now.minus(TRAFFIC_RETENTION_DURING_HANDOVER), now));
     }
 
     private static boolean isBetween(Instant time, Instant from, Instant to) {
@@ -406,7 +406,7 @@ public record LockHolders(
      * Whether the pod reports that all its workers have exited or stopped polling. A holder reports this only if no
      * other pod takes over.
      */
-    public static boolean lacksWorker(String lock, Pod pod) {
+    public static boolean reportsNoLiveWorker(String lock, Pod pod) {
         return conditionMessage(lock, pod).has(Flag.WITHOUT_WORKER);
     }
 
